@@ -6,7 +6,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
@@ -29,8 +29,8 @@ class LocalWorkTest {
   private final List<String> complaints = new ArrayList<>();
 
   private void begin(String privacy) {
-    RunDraft draft =
-        new RunDraft().set(privacy).set("model.network=logistic").set("model.input=[4, 1, 1]");
+    Overrides draft =
+        new Overrides().set(privacy).set("model.network=logistic").set("model.input=[4, 1, 1]");
     run =
         RunDefinition.of(
             (draft.isPrivate() ? LocalPartners.join(draft, _ -> key) : draft).complete().build(),

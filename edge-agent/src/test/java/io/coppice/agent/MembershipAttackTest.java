@@ -7,7 +7,7 @@ import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.RunDefinition;
@@ -49,7 +49,7 @@ class MembershipAttackTest {
   private final RunDefinition run =
       RunDefinition.of(
           LocalPartners.join(
-                  new RunDraft()
+                  new Overrides()
                       .set("privacy.epsilon=8")
                       .set("privacy.keepers=[partner-a, partner-b]")
                       .set("rounds=" + ROUNDS)

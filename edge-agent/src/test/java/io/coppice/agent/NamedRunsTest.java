@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.RunDefinition;
 import io.coppice.testing.Definitions;
 import java.util.List;
@@ -28,7 +31,10 @@ class NamedRunsTest {
             null,
             null);
     return RunDefinition.of(
-        new RunDraft().statistics(new StatisticsQuery(spec)).complete().setRunId(id).build(), 0);
+        RunPlanner.statistics(
+                new Overrides(), Facts.of(Purpose.EXPERIMENT), new StatisticsQuery(spec))
+            .named(id),
+        0);
   }
 
   @Test

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.schemas.TrainingRun;
@@ -64,8 +64,8 @@ class EarlyStoppingTest {
     "PruneFL cuts after round 25, prunefl, 50 60 90 90 90 90 89@0.7 89 89 89, 45"
   })
   void stopsAtTheRightRound(String story, String policy, String evaluations, int expected) {
-    RunDraft draft =
-        new RunDraft().set("rounds=100").set("evaluation.patience=15").withPolicy(policy);
+    Overrides draft =
+        new Overrides().set("rounds=100").set("evaluation.patience=15").withPolicy(policy);
     RunDefinition run = RunDefinition.of(draft.set("model.classes=3").complete().build(), 0);
     EarlyStopping stopping = new EarlyStopping(run);
     List<Integer> samples = List.of(100, 100, 100);

@@ -32,7 +32,7 @@ final class CompareCommand extends Subcommand {
   protected void execute() throws Exception {
     new Comparison(
             new Comparison.Options(
-                policies, RunOptions.draft(spec), data.data(), directory, accuracies),
+                policies, RunOptions.overrides(spec), data.data(), directory, accuracies),
             out,
             LogFile::open)
         .run();

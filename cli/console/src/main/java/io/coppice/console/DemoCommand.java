@@ -3,7 +3,7 @@ package io.coppice.console;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.demo.Demo;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Purpose;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
@@ -32,7 +32,8 @@ final class DemoCommand extends Subcommand {
     out.holdWarnings();
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     new Demo(
-            draft(),
+            RunOptions.overrides(spec),
+            purpose(),
             data.data(),
             dir != null ? dir : Path.of("coppice-data", now),
             port,
@@ -43,18 +44,10 @@ final class DemoCommand extends Subcommand {
         .run();
   }
 
-  /** Only the usual demo is short: other settings may need many rounds before they gain. */
-  private RunDraft draft() {
-    RunDraft draft = RunOptions.draft(spec);
+  private Purpose purpose() {
     boolean isUsual =
         spec.commandLine().getParseResult().matchedOptions().stream()
             .allMatch(option -> option.longestName().matches("--(seed|dir|port|report)"));
-    return isUsual
-        ? draft
-            .orElse("rounds", "50") // steps shrink over the rounds, so the model settles by then
-            .orElse("evaluation.patience", "0") // so that a seed always gives the same model
-            .orElse("pruning.importance", "last-round")
-            .orElse("pruning.initial.decide-every", "10")
-        : draft;
+    return isUsual ? Purpose.FIRST_DEMO : Purpose.EXPERIMENT;
   }
 }

@@ -1,7 +1,7 @@
 package io.coppice.console;
 
 import io.coppice.console.common.Subcommand;
-import io.coppice.host.CoalitionDefaults;
+import io.coppice.host.Roster;
 import io.coppice.host.Withdrawal;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
@@ -63,8 +63,7 @@ final class InviteCommand extends Subcommand {
       write(coalition);
     }
     if (again) {
-      openLog()
-          .ifPresent(log -> CoalitionDefaults.stranded(coalition, log).forEach(notes()::println));
+      openLog().ifPresent(log -> Roster.stranded(coalition, log).forEach(notes()::println));
     }
   }
 
@@ -95,7 +94,7 @@ final class InviteCommand extends Subcommand {
     Optional<EventLog> log = openLog();
     boolean hasContinued =
         log.isPresent() && new Withdrawal(coalition, cluster(), out).continueRuns(log.get(), names);
-    log.ifPresent(open -> CoalitionDefaults.stranded(coalition, open).forEach(out::println));
+    log.ifPresent(open -> Roster.stranded(coalition, open).forEach(out::println));
     if (!unknown.isEmpty() && !hasContinued) {
       throw UserError.badInput("Nobody has invited " + unknown.getFirst() + ".");
     }

@@ -8,7 +8,7 @@ import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.nn.Shape;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.LogData;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
@@ -67,7 +67,7 @@ class MisleadingDataTest {
     CommandRun run =
         CommandRun.of("data", "check", CASES.resolve("ten-colours").toString(), "--definition");
     Path file = Files.writeString(directory.resolve("run.yaml"), run.out());
-    assertThat(LogData.read(new RunDraft().file(file).complete().build()).scaling())
+    assertThat(LogData.read(new Overrides().file(file).complete().build()).scaling())
         .isEqualTo(new PixelScaling(List.of(0.47, 0.47, 0.55), List.of(0.23, 0.1, 0.23)));
   }
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -12,7 +11,9 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
@@ -63,13 +64,15 @@ class OddTablesTest {
     return run.out();
   }
 
-  private LocalData demo(String partition, RunDraft draft) {
+  private LocalData demo(String partition, Overrides draft) {
     return new LocalData(
-        new LocalData.Options(directory, 1, Optional.of(partition), Optional.empty()), draft);
+        new LocalData.Options(directory, 1, Optional.of(partition), Optional.empty()),
+        draft,
+        Purpose.EXPERIMENT);
   }
 
-  private static TrainingRun define(LocalData data, RunDraft draft) {
-    return Federation.withPartners(data.suit(draft), Optional.empty()).complete().build();
+  private static TrainingRun define(LocalData data, Overrides draft) {
+    return RunPlanner.plan(draft, data.facts()).definition();
   }
 
   @ParameterizedTest
@@ -91,7 +94,7 @@ class OddTablesTest {
   @Test
   void aDefinitionWithNumberedClassesKeepsThem() throws IOException {
     write("a.csv", "x,target", 300, i -> value() + "," + i % 25);
-    RunDraft draft = new RunDraft().set("data.classes=" + DataSpec.numbered(25).classes());
+    Overrides draft = new Overrides().set("data.classes=" + DataSpec.numbered(25).classes());
     assertThat(LogData.read(define(demo("iid", draft), draft)).classes()).hasSize(25);
   }
 
@@ -121,10 +124,10 @@ class OddTablesTest {
   void eachSiteGetsAnAgentAlsoInAPrivateRun(int sites) throws IOException {
     write(
         "a.csv", "hospital,x,label", 100 * sites, i -> "h" + i / 100 + "," + value() + "," + i % 2);
-    RunDraft draft = new RunDraft().set("privacy=true");
+    Overrides draft = new Overrides().set("privacy=true");
     LocalData data = demo("by:hospital", draft);
     assertThat(data.share(define(data, draft))).hasSize(sites);
-    assertThat(data.notes(define(data, draft.set("agents.expected=3"))))
+    assertThat(data.notes(demo("by:hospital", draft.set("agents.expected=3")).plan()))
         .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: " + sites + " sites share 3 agents"));
   }
@@ -137,10 +140,10 @@ class OddTablesTest {
         602,
         i -> "abcd".charAt(i / 200) + "," + value() + "," + value());
     write("test.csv", "region,x,target", 50, _ -> "a," + value() + "," + value());
-    RunDraft draft = new RunDraft();
+    Overrides draft = new Overrides();
     assertThat(define(demo("by:region", draft), draft).getTraining().getWeights())
         .isEqualTo(UpdateWeights.SAMPLES);
-    RunDraft secure = draft.set("privacy=true");
+    Overrides secure = draft.set("privacy=true");
     LocalData data = demo("by:region", secure);
     assertThatThrownBy(() -> data.share(define(data, secure)))
         .hasMessageContaining("d (2 samples)");
@@ -262,7 +265,7 @@ class OddTablesTest {
   @Test
   void aPrivateRunRefusesAnotherUnitAndNamesItsColumn() throws IOException {
     patients(_ -> 1);
-    RunDraft draft = new RunDraft().set("privacy=true");
+    Overrides draft = new Overrides().set("privacy=true");
     RunDefinition run = RunDefinition.of(define(demo("iid", draft), draft), 0);
     Supplier<Optional<String>> fault =
         () ->

@@ -33,9 +33,9 @@ class PackagesTest {
     Map<String, String> allowed =
         Map.of(
             "dpsgd", "NoiseDefaults",
-            "solve", "RunDraft",
+            "solve", "Pretrained|DefinitionBuilder",
             "statistics",
-                "RunDraft|NoiseDefaults|StatisticsRun|Demo|VerifiedStatistics|StatisticsCommand|AuditController");
+                "DataDefaults|NoiseDefaults|StatisticsRun|Demo|VerifiedStatistics|StatisticsCommand|AuditController");
     assertThat(Algorithm.all()).hasSizeGreaterThanOrEqualTo(4);
     for (Algorithm algorithm : Algorithm.all()) {
       String own = algorithm.getClass().getPackageName();

@@ -2,17 +2,20 @@ package io.coppice.consent;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
-import io.coppice.planner.Continuation;
-import io.coppice.planner.DataDefaults;
+import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.NoiseDefaults;
-import io.coppice.planner.RunDraft;
-import io.coppice.planner.TrainingDefaults;
-import io.coppice.run.Choice;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
+import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.DataSettings;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -31,6 +34,7 @@ import java.util.stream.Stream;
 final class Clinic {
 
   private static final KeyPair KEY = Signatures.newKeyPair();
+  static final Facts COALITION = Facts.of(Purpose.OPERATOR).with(LocalPartners.of(3, _ -> KEY));
 
   final PartnerHome home;
   final List<String> said = new ArrayList<>();
@@ -87,42 +91,37 @@ final class Clinic {
 
   /** What {@code run start} defines for these data, and these {@code KEY=VALUE} settings. */
   RunDefinition run(String id, String... settings) {
-    return define(id, draft(settings));
+    // Columns that are given need no histograms, so the run keeps its whole epsilon.
+    Overrides given = given(settings);
+    if (given.hasDifferentialPrivacy() && !given.has(DataSettings.COLUMNS, Settings.FILE)) {
+      given.set("data.columns=" + LogData.read(plan(given).definition()).toJson().get("columns"));
+    }
+    return define(id, plan(given).definition());
   }
 
   /** The noisy statistics before such a run. */
   RunDefinition histograms(String id, String... settings) {
-    RunDraft given = given(settings);
-    var question = NoiseDefaults.question(given, known, known.spec(), _ -> {}).orElseThrow();
-    return define(id, NoiseDefaults.histograms(given, question));
+    return define(id, plan(given(settings)).statistics().orElseThrow());
   }
 
-  RunDraft draft(String... settings) {
-    RunDraft given = given(settings);
-    RunDraft draft = DataDefaults.of(given, known, known.proposal().spec());
-    for (Choice choice : TrainingDefaults.of(draft, known, 600, 200)) {
-      draft =
-          TrainingDefaults.isOpen(choice, given)
-              ? draft.orElse(choice.key(), choice.value())
-              : draft;
-    }
-    return draft;
+  Plan plan(Overrides given) {
+    return RunPlanner.plan(given, COALITION.with(new Facts.Data(known, known.spec())));
   }
 
   /** The same with {@code --from}. */
   RunDefinition next(String id, RunDefinition earlier, String... settings) {
     EarlierRound from = new EarlierRound(earlier.id(), 0, ByteBuffer.allocate(32));
-    RunDraft draft = Continuation.settings(given(settings), earlier, true);
-    return define(
-        id, Continuation.network(draft, earlier, from, Mask.full(earlier.layout()), List.of()));
+    Facts.Previous previous =
+        new Facts.Previous(earlier, earlier, from, Mask.full(earlier.layout()), List.of());
+    return define(id, RunPlanner.plan(given(settings), COALITION.with(previous)).definition());
   }
 
-  RunDefinition define(String id, RunDraft draft) {
-    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().setRunId(id).build(), 0);
+  RunDefinition define(String id, TrainingRun run) {
+    return RunDefinition.of(TrainingRun.newBuilder(run).setRunId(id).build(), 0);
   }
 
-  static RunDraft given(String... settings) {
-    RunDraft draft = new RunDraft().set("privacy=true").set("agents.expected=3");
+  static Overrides given(String... settings) {
+    Overrides draft = new Overrides().set("privacy=true").set("agents.expected=3");
     Stream.of(settings).forEach(draft::set);
     return draft;
   }

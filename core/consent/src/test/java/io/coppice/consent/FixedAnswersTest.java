@@ -8,7 +8,10 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Signatures;
@@ -182,7 +185,10 @@ class FixedAnswersTest {
             null,
             null);
     return RunDefinition.of(
-        new RunDraft().statistics(new StatisticsQuery(spec)).complete().setRunId(id).build(), 0);
+        RunPlanner.statistics(
+                new Overrides(), Facts.of(Purpose.EXPERIMENT), new StatisticsQuery(spec))
+            .named(id),
+        0);
   }
 
   @Test

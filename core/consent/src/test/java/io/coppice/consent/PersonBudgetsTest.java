@@ -6,8 +6,6 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.planner.NoiseDefaults;
-import io.coppice.planner.RunDraft;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
@@ -16,6 +14,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -150,7 +149,7 @@ class PersonBudgetsTest {
     clinic.home.rememberLimit(clinic.consent().state().runs().details(histograms).getFirst());
     clinic.decide(histograms).enforce();
     send(histograms, 0, 1).enforce();
-    RunDraft training = NoiseDefaults.afterHistograms(clinic.draft(QUARTER));
+    TrainingRun training = clinic.plan(Clinic.given(QUARTER)).definition();
     assertThat(clinic.decide(clinic.define("second", training)))
         .isInstanceOf(ConsentDecision.Join.class);
   }

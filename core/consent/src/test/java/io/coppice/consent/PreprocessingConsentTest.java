@@ -15,8 +15,11 @@ import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
+import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Partner;
@@ -137,7 +140,7 @@ class PreprocessingConsentTest {
             directory.resolve("run.yaml"), "model: {network: logistic}\ndata: " + data);
     return RunDefinition.of(
         LocalPartners.join(
-                new RunDraft().file(file).set(privacy).set("agents.expected=3"), _ -> KEY)
+                new Overrides().file(file).set(privacy).set("agents.expected=3"), _ -> KEY)
             .complete()
             .build(),
         0);
@@ -258,9 +261,13 @@ class PreprocessingConsentTest {
   }
 
   private RunDefinition statistics() throws IOException {
-    RunDraft draft =
-        new RunDraft().set("privacy=true").statistics(new StatisticsQuery(run(USUAL).dataSpec()));
-    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
+    return RunDefinition.of(
+        RunPlanner.statistics(
+                LocalPartners.join(new Overrides(), _ -> KEY),
+                Facts.of(Purpose.OPERATOR),
+                new StatisticsQuery(run(USUAL).dataSpec()))
+            .definition(),
+        0);
   }
 
   /** A partner that has joined statistics without a question. */

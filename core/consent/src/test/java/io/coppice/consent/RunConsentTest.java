@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.NoiseTerms;
@@ -165,7 +166,10 @@ class RunConsentTest {
   @Test
   void anExceptionForStatisticsCoversOneTrainingWithTheDefaults() {
     StatisticsQuery query = new StatisticsQuery(clinic.run("any").dataSpec().withoutRamps());
-    RunDefinition statistics = clinic.define("a-statistics", Clinic.given().statistics(query));
+    RunDefinition statistics =
+        clinic.define(
+            "a-statistics",
+            RunPlanner.statistics(Clinic.given(), Clinic.COALITION, query).definition());
     assertThat(question(statistics)).containsExactly(NO_NOISE);
     agree(statistics);
     assertThat(question(clinic.run("probe", "training.batch=5000"))).containsExactly(SETTINGS);

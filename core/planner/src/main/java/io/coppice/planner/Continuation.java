@@ -1,8 +1,45 @@
 package io.coppice.planner;
 
 import static io.coppice.common.Preconditions.checkArgument;
-import static io.coppice.planner.PruningDefaults.COST;
-import static io.coppice.planner.PruningDefaults.POLICY;
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.AGENT_QUORUM;
+import static io.coppice.run.settings.Settings.AGGREGATE_ENCODING;
+import static io.coppice.run.settings.Settings.ALGORITHM;
+import static io.coppice.run.settings.Settings.BITS;
+import static io.coppice.run.settings.Settings.CLASSES;
+import static io.coppice.run.settings.Settings.CLASS_WEIGHTS;
+import static io.coppice.run.settings.Settings.CLIP;
+import static io.coppice.run.settings.Settings.COST;
+import static io.coppice.run.settings.Settings.DELTA_ENCODING;
+import static io.coppice.run.settings.Settings.DENSITY;
+import static io.coppice.run.settings.Settings.EPSILON;
+import static io.coppice.run.settings.Settings.EVALUATION_MODE;
+import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
+import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
+import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
+import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
+import static io.coppice.run.settings.Settings.KEEPERS;
+import static io.coppice.run.settings.Settings.LEARNING_RATE;
+import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
+import static io.coppice.run.settings.Settings.LOCAL_STEPS;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
+import static io.coppice.run.settings.Settings.PARTICIPANTS;
+import static io.coppice.run.settings.Settings.PARTNERS;
+import static io.coppice.run.settings.Settings.PARTNER_PATIENCE;
+import static io.coppice.run.settings.Settings.PARTNER_QUORUM;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.PRIVACY;
+import static io.coppice.run.settings.Settings.RANGE;
+import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
+import static io.coppice.run.settings.Settings.ROUNDS;
+import static io.coppice.run.settings.Settings.SEED;
+import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
+import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
+import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
+import static io.coppice.run.settings.Settings.TARGET_COST;
+import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
+import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
@@ -10,12 +47,12 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
@@ -24,6 +61,7 @@ import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,23 +79,33 @@ import java.util.stream.Stream;
 public final class Continuation {
 
   private static final String LAST = "last";
-  private static final String PRIVACY = "privacy";
-  private static final String MEMBERS =
-      "agents\\.(expected|quorum|trusted-keys)|privacy\\.(partners|keepers|quorum)";
 
-  /** Settings that are not taken over if the user changes another one. */
-  private static final Map<String, String> DEPENDS =
+  private static final List<Setting<?>> MEMBERS =
+      List.of(AGENTS, AGENT_QUORUM, TRUSTED_KEYS, PARTNERS, KEEPERS, PARTNER_QUORUM);
+
+  /** If the user changes a setting, those that depend on it are not taken over. */
+  private static final Map<Setting<?>, List<Setting<?>>> DEPENDENTS =
       Map.of(
-          "encoding\\..*|evaluation.mode|agents.participants|training.(weights|clip)|cost",
           PRIVACY,
-          "agents.quorum|agents.participants",
-          "agents.expected",
-          "privacy.keepers",
-          "privacy.partners",
-          "training.server-learning-rate",
-          "training.server-optimiser",
-          "cost",
-          "training.local-steps");
+          List.of(
+              DELTA_ENCODING,
+              AGGREGATE_ENCODING,
+              BITS,
+              IMPORTANCE_ENCODING,
+              IMPORTANCE_SHARE,
+              EVALUATION_MODE,
+              PARTICIPANTS,
+              UPDATE_WEIGHTS,
+              CLIP,
+              COST),
+          AGENTS,
+          List.of(AGENT_QUORUM, PARTICIPANTS),
+          PARTNERS,
+          List.of(KEEPERS),
+          SERVER_OPTIMISER,
+          List.of(SERVER_LEARNING_RATE),
+          LOCAL_STEPS,
+          List.of(COST));
 
   private Continuation() {}
 
@@ -182,101 +230,118 @@ public final class Continuation {
   }
 
   /**
-   * A copy of a draft with the settings of an earlier run as defaults.
+   * Takes over settings and network of the series that a draft continues, if any.
    *
-   * @param inCoalition whether a coalition names the partners of private runs
-   * @throws IllegalArgumentException if the draft would ruin the model
+   * @throws UserError if the user's settings would ruin the model
    */
-  public static RunDraft settings(RunDraft draft, RunDefinition earlier, boolean inCoalition) {
+  static void inherit(RunDraft draft) {
+    if (!draft.continues()) {
+      return;
+    }
+    if (draft.given().has(FILE)) {
+      throw UserError.badInput("--from and model.file both give the network: leave one out.");
+    }
+    Facts.Previous previous = draft.facts().previous().orElseThrow();
+    try {
+      inheritSettings(draft, previous.latest());
+      inheritNetwork(draft, previous);
+    } catch (IllegalArgumentException e) {
+      throw previous.misfit(e);
+    }
+  }
+
+  private static void inheritSettings(RunDraft draft, RunDefinition earlier) {
     TrainingRun run = earlier.definition();
     checkArgument(
-        !Algorithm.of(run).solvesHead() || draft.algorithm().isEmpty() || draft.solves(),
+        !earlier.algorithm().solvesHead() || !draft.given().has(ALGORITHM) || draft.solves(),
         "gradient steps would ruin its solved head");
-    RunDraft next = draft.orElse(PRIVACY, String.valueOf(earlier.isPrivate()));
-    String policy = policy(draft, run);
-    List<String> dropped = new ArrayList<>(List.of("model.(file|classes)|pruning.initial.*"));
-    dropped.add(Settings.STATISTICS_EPSILON);
-    if (inCoalition && next.isPrivate()) {
-      dropped.add(MEMBERS);
+    draft.choose(SEED, run.getSeed() + 1, "each run of a series draws other batches");
+    draft.choose(POLICY, policy(draft, run), "the run continues a series");
+    draft.choose(INITIAL_PRUNING, false, "the model is trained already");
+    Set<Setting<?>> dropped = dropped(draft, run);
+    // Defaults are derived again: the decay of 150 rounds does not suit 20.
+    Settings.ALL.stream()
+        .filter(setting -> !dropped.contains(setting) && !setting.isIn(INITIAL_PRUNING.key()))
+        .filter(setting -> setting.isIn("model") || setting.isChanged(run))
+        .forEach(setting -> draft.inherit(setting, run));
+    if (draft.hasDifferentialPrivacy()) {
+      NoiseDefaults.continuing(draft, earlier);
     }
-    if (!policy.equals(run.getPruning().getPolicy()) || hasDensity(draft)) {
+  }
+
+  /** The settings of an earlier run that do not suit the draft. */
+  private static Set<Setting<?>> dropped(RunDraft draft, TrainingRun run) {
+    Set<Setting<?>> dropped = new HashSet<>(List.of(EPSILON, STATISTICS_EPSILON));
+    if (draft.facts().members().isPresent() && draft.isPrivate()) {
+      dropped.addAll(MEMBERS);
+    }
+    if (!draft.is(POLICY, run.getPruning().getPolicy()) || hasDensity(draft)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
-    if (isCut(run) && !policy.equals(UnitPruning.NAME)) {
-      dropped.add(PruningDefaults.EVERY); // it means something else to other policies
+    if (isCut(run) && !draft.is(POLICY, UnitPruning.NAME)) {
+      dropped.add(RECONFIGURE_EVERY); // it means something else to other policies
     }
-    if (draft.text("rounds").or(() -> draft.text("evaluation.mode")).isPresent()) {
-      dropped.add(RunDraft.PATIENCE);
+    if (draft.given().has(ROUNDS, EVALUATION_MODE)) {
+      dropped.add(EVALUATION_PATIENCE);
     }
-    boolean hasDifferentialPrivacy =
-        draft.text(Settings.EPSILON).isPresent()
-            ? draft.hasDifferentialPrivacy()
-            : earlier.hasDifferentialPrivacy() && next.isPrivate();
-    if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
-      dropped.add(
-          "training\\.(?!class-weights).*|privacy.(range|epsilon|patience|quorum)|encoding.bits");
+    if (draft.hasDifferentialPrivacy() != RunDefinition.hasDifferentialPrivacy(run)) {
+      Settings.ALL.stream()
+          .filter(setting -> setting.isIn("training") && !setting.equals(CLASS_WEIGHTS))
+          .forEach(dropped::add);
+      dropped.addAll(List.of(RANGE, PARTNER_PATIENCE, PARTNER_QUORUM, BITS, EVALUATION_PATIENCE));
       if (NoiseDefaults.areIn(run)) {
-        dropped.add(Settings.ALGORITHM);
+        dropped.add(ALGORITHM);
       }
-      dropped.add(RunDraft.PATIENCE);
     }
     if (!isCut(run) && FineTuning.isIn(run)) {
-      dropped.addAll(FineTuning.DEFAULTS.keySet());
+      FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
     }
-    DEPENDS.forEach(
-        (keys, other) -> {
-          String before = Settings.find(other).orElseThrow().text(run).orElse("false");
-          if (!draft.text(other).orElse(before).equals(before)) {
-            dropped.add(keys);
+    DEPENDENTS.forEach(
+        (setting, dependents) -> {
+          if (changes(draft.given(), setting, run)) {
+            dropped.addAll(dependents);
           }
         });
-    for (Setting setting : Settings.ALL) {
-      // Defaults are derived again: the decay of 150 rounds does not suit 20.
-      String usual = String.valueOf(setting.fallback().apply(run)).replaceFirst("\\.0$", "");
-      boolean isChosen =
-          setting.key().startsWith("model.") || !setting.text(run).orElse(usual).equals(usual);
-      if (isChosen && dropped.stream().noneMatch(setting.key()::matches)) {
-        next = next.orValue(setting.key(), setting.value(run).orElseThrow());
-      }
-    }
-    if (hasDifferentialPrivacy) {
-      next = NoiseDefaults.continuing(next, earlier);
-    }
-    // With the same seed, every run would draw the same batches and new units.
-    return next.orElse("seed", String.valueOf(run.getSeed() + 1))
-        .orElse(POLICY, policy)
-        .orElse("pruning.initial", "false");
+    return dropped;
+  }
+
+  /** A group that is switched off is unset in a definition. */
+  private static <T> boolean changes(Overrides given, Setting<T> setting, TrainingRun run) {
+    return given
+        .get(setting)
+        .filter(value -> !setting.is(run, Boolean.FALSE.equals(value) ? null : value))
+        .isPresent();
   }
 
   /**
-   * A draft for the remaining rounds of a run without noise. The learning rate keeps falling, and
-   * pruning keeps its target.
+   * The settings for the remaining rounds of a run without noise. The learning rate keeps falling,
+   * and pruning keeps its target.
    *
    * @param next the first round that the run has not closed
    * @param notes is told if pruning cannot continue
    */
-  public static RunDraft rest(RunDefinition run, int next, Consumer<Diagnostic> notes) {
+  public static Overrides rest(RunDefinition run, int next, Consumer<Diagnostic> notes) {
     TrainingRun definition = run.definition();
     int rounds = definition.getRounds() - next;
-    RunDraft draft =
-        new RunDraft()
-            .set(Settings.EPSILON + "=none")
-            .set("rounds=" + rounds)
-            .set("training.learning-rate=" + run.learningRate(next))
-            .set("training.learning-rate-decay=" + definition.getTraining().getLearningRateDecay());
+    Overrides rest =
+        new Overrides()
+            .with(EPSILON, null)
+            .with(ROUNDS, rounds)
+            .with(LEARNING_RATE, (double) run.learningRate(next))
+            .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
-      return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
+      return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
     if (rounds < UnitPruning.MIN_ROUNDS) {
       notes.accept(
           Diagnostic.info(
               "The model keeps its present size, because too few rounds are left to prune."));
-      return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
+      return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
-    draft.set(POLICY + "=" + definition.getPruning().getPolicy());
+    rest = rest.with(POLICY, definition.getPruning().getPolicy());
     return isCut(definition)
-        ? draft.set(COST + "=" + definition.getPruning().getTargetCost())
-        : draft;
+        ? rest.with(TARGET_COST, definition.getPruning().getTargetCost())
+        : rest;
   }
 
   /**
@@ -285,28 +350,24 @@ public final class Continuation {
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
     boolean cuts =
-        draft.text(COST).isPresent() || (isCut(earlier) && !PruningDefaults.areIn(earlier));
+        draft.given().has(TARGET_COST) || (isCut(earlier) && !PruningDefaults.areIn(earlier));
     String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
     String further = Algorithm.of(earlier).solvesHead() ? Surgeon.NAME : PruneFl.NAME;
-    return draft.text(POLICY).orElse(hasDensity(draft) ? further : usual);
+    return draft.given().get(POLICY).orElse(hasDensity(draft) ? further : usual);
   }
 
   static boolean hasDensity(RunDraft draft) {
-    return draft.text("pruning.density").or(() -> draft.text("pruning.max-density")).isPresent();
+    return draft.given().has(DENSITY, MAX_DENSITY);
   }
 
-  /**
-   * A copy of a draft with the network of an earlier run. Its weights are still 0.
-   *
-   * @param found classes in the newest data; unknown ones are added, unless the user names all
-   * @throws IllegalArgumentException if the network cannot have these classes
-   */
-  public static RunDraft network(
-      RunDraft draft, RunDefinition earlier, EarlierRound from, Mask mask, List<String> found) {
+  /** The weights are still zeros. */
+  private static void inheritNetwork(RunDraft draft, Facts.Previous previous) {
+    RunDefinition earlier = previous.source();
     DataSpec old = earlier.dataSpec();
-    List<String> classes = draft.data("classes").classes();
+    List<String> classes = draft.given().data("classes").classes();
     if (classes.isEmpty()) {
-      classes = Stream.concat(old.classes().stream(), found.stream()).distinct().toList();
+      classes =
+          Stream.concat(old.classes().stream(), previous.classes().stream()).distinct().toList();
     }
     ContinuedModel.checkClasses(earlier, classes);
     List<Double> shares = new ArrayList<>(old.shares());
@@ -315,22 +376,21 @@ public final class Continuation {
     }
     DataSpec spec = old.with(classes, shares);
     int outputs = spec.outputs();
-    RunDraft next =
-        draft
-            .preparing(
-                spec.areNumbered() && !earlier.isComputable() ? spec.with(List.of(), shares) : spec)
-            .orValue("model.classes", outputs)
-            .orValue(
-                "model.file",
-                ContinuedModel.toLog(earlier, from, outputs, layout -> new float[layout.size()]));
-    if (classes.size() == old.classes().size()) {
-      next = next.keepingTask();
-    }
+    draft.propose(
+        spec.areNumbered() && !earlier.isComputable() ? spec.with(List.of(), shares) : spec);
+    draft.choose(CLASSES, outputs, "those of the earlier run, and any new ones");
+    draft.startFrom(
+        ContinuedModel.toLog(
+            earlier, previous.link(), outputs, layout -> new float[layout.size()]));
     boolean cutsAgain =
         policy(draft, earlier.definition()).equals(UnitPruning.NAME)
             && earlier.isComputable()
-            && (isCut(earlier.definition()) || UnitPruning.isCut(earlier.architecture(), mask));
-    return cutsAgain ? next.orValue(COST, targetCost(earlier, mask, outputs)) : next;
+            && (isCut(earlier.definition())
+                || UnitPruning.isCut(earlier.architecture(), previous.mask()));
+    if (cutsAgain) {
+      draft.choose(
+          TARGET_COST, targetCost(earlier, previous.mask(), outputs), "the series keeps its size");
+    }
   }
 
   private static boolean isCut(TrainingRun run) {

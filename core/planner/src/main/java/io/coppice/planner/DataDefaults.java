@@ -1,9 +1,18 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.DataSettings.COLUMNS;
+import static io.coppice.run.settings.DataSettings.LABEL;
+import static io.coppice.run.settings.DataSettings.MEANS;
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.AGENT_QUORUM;
+import static io.coppice.run.settings.Settings.CLASSES;
+import static io.coppice.run.settings.Settings.CLASS_WEIGHTS;
 import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.NETWORK;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
@@ -13,15 +22,12 @@ import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
-import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /** Derives settings from data: how agents prepare it, and the network's input. */
 public final class DataDefaults {
@@ -34,60 +40,102 @@ public final class DataDefaults {
   private static final int LENET_SIDE = 32;
 
   /** What happens instead of federated statistics. */
-  public static final String WITHOUT_STATISTICS =
-      "So the preprocessing is derived from --data alone.";
+  static final String WITHOUT_STATISTICS = "So the preprocessing is derived from --data alone.";
 
   private DataDefaults() {}
 
   /**
-   * A copy of a draft with these defaults.
+   * Takes the preprocessing from the statistics of all agents, or else from the operator's data.
+   * That of an exported model counts more.
    *
-   * @param data as the draft's network takes it ({@link #shaped})
-   * @param proposed what the data suggests; a model that the draft continues counts more
-   * @throws UserError if the data does not fit the draft's model
+   * @throws UserError if the data do not fit the user's model
    */
-  public static RunDraft of(RunDraft draft, Dataset data, DataSpec proposed) {
+  static void choose(RunDraft draft) {
+    Facts facts = draft.facts();
+    if (facts.data().isEmpty() || draft.continues()) {
+      NetworkFile.preparation(draft.given()).ifPresent(draft::propose);
+      return;
+    }
+    Dataset own = facts.data().get().own();
+    DataSpec proposed = facts.data().get().proposed();
+    if (!proposed.columns().isEmpty()
+        && !draft.given().has(FILE, COLUMNS)
+        && draft.given().trainsNetwork()) {
+      askAgents(
+          draft,
+          own,
+          draft.given().data("target").target().map(proposed::predicting).orElse(proposed));
+    }
+    DataSpec common =
+        switch (facts.sums().orElse(null)) {
+          case null -> proposed;
+          case Facts.Sums.Noisy(var histograms) -> histograms.proposal().spec();
+          case Facts.Sums.Exact(var statistics) -> statistics.proposal().spec();
+          case Facts.Sums.Failed(String why) -> {
+            draft.tell(
+                Diagnostic.warningOrInfo(
+                    facts.simulation().isEmpty() || draft.isPrivate(),
+                    "no-statistics",
+                    "%s %s",
+                    why,
+                    WITHOUT_STATISTICS));
+            yield proposed;
+          }
+        };
+    List<String> added =
+        proposed.ignored().stream().filter(name -> !common.ignored().contains(name)).toList();
+    if (facts.statistics().isPresent() && !added.isEmpty()) {
+      draft.tell(
+          Diagnostic.info(
+              "These columns are used after all, because other agents have values in them: %s.",
+              Figures.list(added, 10)));
+    }
+    chooseInput(draft, own, common);
+  }
+
+  private static void chooseInput(RunDraft draft, Dataset data, DataSpec proposed) {
+    Overrides given = draft.given();
     DataSpec spec =
-        NetworkFile.preparation(draft)
+        NetworkFile.preparation(given)
             .map(own -> withClasses(own, proposed, draft))
             .orElseGet(() -> inputs(proposed, data, draft));
-    DataSpec described = described(spec, data, draft);
+    DataSpec described = withAllowedShares(described(spec, data, draft), draft);
     int classes = described.outputs() == 0 ? spec.outputs() : described.outputs();
     int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
     Shape input = new Shape(channels, data.height(), data.width());
-    RunDraft suited = draft.preparing(withAllowedShares(described, draft));
-    RunDraft counted =
-        described.outputs() == 0 ? suited.orElse("model.classes", String.valueOf(classes)) : suited;
-    if (takesMobileNet(data, draft)) {
+    draft.propose(described);
+    if (described.outputs() == 0) {
+      draft.choose(CLASSES, classes, "as in the data");
+    }
+    if (takesMobileNet(data, given)) {
       if (!data.areResizable()) {
         throw UserError.badInput(
             "%s needs image files, or an array of uint8 images; choose another --model for this data.",
             MobileNet.NAME);
       }
-      return counted.orElse(NETWORK, MobileNet.NAME);
-    }
-    if (counted.hasNewHead() && input.isLike(NetworkFile.layers(draft).orElseThrow().input())) {
+      draft.choose(NETWORK, MobileNet.NAME, "these are photos");
+    } else if (Pretrained.hasNewHead(draft)
+        && input.isLike(NetworkFile.layers(given).orElseThrow().input())) {
       boolean isScalingUnknown =
-          NetworkFile.preparation(draft).isEmpty()
-              && !NetworkFile.scalesInput(draft)
-              && !NetworkFile.expectsBytes(draft)
+          NetworkFile.preparation(given).isEmpty()
+              && !NetworkFile.scalesInput(given)
+              && !NetworkFile.expectsBytes(given)
               && data.samples().areImages();
-      return isScalingUnknown && channels == 3
-          ? counted.preparing(withAllowedShares(described, draft).scaledBy(PixelScaling.IMAGENET))
-          : counted;
+      if (isScalingUnknown && channels == 3) {
+        draft.propose(described.scaledBy(PixelScaling.IMAGENET));
+      }
+    } else if (given.has(FILE)) { // the file defines input and classes
+      NetworkFile.checkFits(input, classes, spec.areNumbered(), given.get(FILE).orElseThrow());
+      draft.forget(CLASSES);
+    } else if (spec.columns().isEmpty() || data.width() > 1) {
+      draft.choose(
+          INPUT, List.of(channels, data.height(), data.width()), "channels, height, width");
     }
-    if (draft.text(FILE).isPresent()) { // the file defines the input
-      NetworkFile.checkFits(input, classes, spec.areNumbered(), Path.of(draft.text(FILE).get()));
-      return suited;
-    }
-    return spec.columns().isEmpty() || data.width() > 1
-        ? counted.orElse("model.input", List.of(channels, data.height(), data.width()).toString())
-        : counted;
   }
 
   /** An exported model for images gets the data's classes if it lacks one of them. */
   private static DataSpec withClasses(DataSpec own, DataSpec proposed, RunDraft draft) {
-    return NetworkFile.backbone(draft).isEmpty()
+    return NetworkFile.backbone(draft.given()).isEmpty()
             || own.target().isPresent()
             || own.classes().containsAll(proposed.classes())
         ? own
@@ -99,37 +147,41 @@ public final class DataDefaults {
    *
    * @param data as it was read, or {@link #shaped}
    */
-  public static boolean takesMobileNet(Dataset data, RunDraft draft) {
-    if (Stream.of(FILE, NETWORK, "data.means").anyMatch(key -> draft.text(key).isPresent())) {
-      return Pretrained.isMobileNet(draft);
+  public static boolean takesMobileNet(Dataset data, Overrides given) {
+    if (given.has(FILE, NETWORK, MEANS)) {
+      return Pretrained.isMobileNet(given, given.get(NETWORK));
     }
-    Optional<Shape> wanted = input(draft);
+    Optional<Shape> wanted = input(given);
     Shape size = wanted.orElse(new Shape(3, data.height(), data.width()));
     return data.areResizable()
         && Math.max(size.height(), size.width()) >= PHOTO
         && wanted.map(MobileNet::takes).orElse(true)
-        && data.target().or(() -> draft.data("target").target()).isEmpty()
-        && draft.trainsNetwork();
+        && data.target().or(() -> given.data("target").target()).isEmpty()
+        && given.trainsNetwork();
   }
 
   /** Whether the user has chosen a network that takes one input for each number. */
-  static boolean hasOtherNetwork(RunDraft draft) {
-    return draft.text(FILE).isPresent()
+  static boolean hasOtherNetwork(Overrides given) {
+    return given.has(FILE)
         || !List.of("tabular", NoiseDefaults.SHALLOW)
-            .contains(draft.text(NETWORK).orElse("tabular"));
+            .contains(given.get(NETWORK).orElse("tabular"));
   }
 
   /** Windows get no ramps, because they would multiply them. */
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
-    if (data.height() > 1 && data.samples().areImages() && NetworkFile.expectsBytes(draft)) {
+    if (data.height() > 1
+        && data.samples().areImages()
+        && NetworkFile.expectsBytes(draft.given())) {
       return proposed.scaledBy(PixelScaling.bytes(data.channels()));
     }
     // A network from a file may be trained already, so it gets pixels as they are.
-    boolean takesPixels = data.areResizable() && draft.text(FILE).isPresent();
-    if (takesPixels || takesMobileNet(data, draft) || NetworkFile.scalesInput(draft)) {
+    boolean takesPixels = data.areResizable() && draft.given().has(FILE);
+    if (takesPixels
+        || takesMobileNet(data, draft.given())
+        || NetworkFile.scalesInput(draft.given())) {
       return proposed.unscaled();
     }
-    return hasOtherNetwork(draft) || data.width() > 1 ? proposed.withoutRamps() : proposed;
+    return hasOtherNetwork(draft.given()) || data.width() > 1 ? proposed.withoutRamps() : proposed;
   }
 
   /**
@@ -149,8 +201,8 @@ public final class DataDefaults {
 
   /** Adds how frequent the classes are, in the order that the draft gives, if it does. */
   private static DataSpec described(DataSpec spec, Dataset data, RunDraft draft) {
-    List<String> named = draft.data("classes").classes();
-    boolean wantsShares = draft.text("training.class-weights").equals(Optional.of("true"));
+    List<String> named = draft.given().data("classes").classes();
+    boolean wantsShares = draft.given().get(CLASS_WEIGHTS).orElse(false);
     if (named.isEmpty() && spec.areNumbered() && spec.columns().isEmpty() && !wantsShares) {
       // Papers' runs on MNIST and the like are repeated without class weights.
       return spec.with(List.of(), List.of());
@@ -167,50 +219,35 @@ public final class DataDefaults {
             : data.shares(classes));
   }
 
-  /**
-   * What to ask all agents before training. Nothing for images and arrays, or if the user gives the
-   * columns or a network for them. With noise, {@link NoiseDefaults#question} applies instead.
-   *
-   * @param proposed what the data suggests
-   * @param notes is told if one table has to stand for all
-   */
-  public static Optional<StatisticsQuery> statistics(
-      RunDraft draft, Dataset data, DataSpec proposed, Consumer<Diagnostic> notes) {
-    if (!needsColumns(draft, proposed) || draft.hasDifferentialPrivacy()) {
-      return Optional.empty();
+  private static void askAgents(RunDraft draft, Dataset table, DataSpec wanted) {
+    if (draft.hasDifferentialPrivacy()) {
+      NoiseDefaults.askAgents(draft, table, wanted);
+      return;
     }
-    StatisticsQuery query =
-        StatisticsQuery.of(
-            data, draft.data("target").target().map(proposed::predicting).orElse(proposed));
+    StatisticsQuery query = StatisticsQuery.of(table, wanted);
     if (query.spec().columns().size() > StatisticsQuery.MAX_COLUMNS) {
-      notes.accept(
+      draft.tell(
           Diagnostic.warning(
               "too-many-columns",
               "Statistics take at most %,d columns. %s",
               StatisticsQuery.MAX_COLUMNS,
               WITHOUT_STATISTICS));
     } else {
-      return Optional.of(query);
+      askFirst(draft, query);
     }
-    return Optional.empty();
   }
 
-  static boolean needsColumns(RunDraft draft, DataSpec proposed) {
-    return !proposed.columns().isEmpty()
-        && draft.text(FILE).or(() -> draft.text("data.columns")).isEmpty()
-        && draft.trainsNetwork();
-  }
-
-  /** A copy of a draft with the columns and classes of the model that it continues, if any. */
-  public static RunDraft ofModel(RunDraft draft) {
-    return NetworkFile.preparation(draft).map(draft::preparing).orElse(draft);
+  static RunDraft askFirst(RunDraft draft, StatisticsQuery query) {
+    RunDraft first = draft.askFirst(Statistics.NAME, query.spec());
+    if (draft.facts().simulation().isPresent() && !draft.isPrivate()) {
+      first.derive(AGENT_QUORUM, draft.get(AGENTS).orElseThrow(), "all agents are in this process");
+    }
+    return first;
   }
 
   /** The column with the classes, if the user names it, or the model to continue. */
-  public static Optional<String> label(RunDraft draft) {
-    return draft
-        .text("data.label")
-        .or(() -> NetworkFile.preparation(draft).flatMap(DataSpec::label));
+  public static Optional<String> label(Overrides given) {
+    return given.get(LABEL).or(() -> NetworkFile.preparation(given).flatMap(DataSpec::label));
   }
 
   /**
@@ -235,26 +272,26 @@ public final class DataDefaults {
     }
   }
 
-  /** The samples as the draft's network takes them. */
-  public static Dataset shaped(Dataset found, RunDraft draft) {
-    boolean wantsClasses = found.target().isPresent() && !draft.data("classes").classes().isEmpty();
+  /** The samples as the user's network takes them. */
+  public static Dataset shaped(Dataset found, Overrides given) {
+    boolean wantsClasses = found.target().isPresent() && !given.data("classes").classes().isEmpty();
     Dataset data = wantsClasses ? found.labelledBy(Optional.empty(), Optional.empty()) : found;
     return UserError.reading(
         "--data",
         () ->
-            input(draft)
-                .or(() -> usualInput(data, draft))
-                .map(input -> data.shaped(input, draft.data("pictures").imageFit()))
+            input(given)
+                .or(() -> usualInput(data, given))
+                .map(input -> data.shaped(input, given.data("pictures").imageFit()))
                 .orElse(data));
   }
 
   /** With larger images, LeNet-5's first linear layer grows until it learns them by heart. */
-  private static Optional<Shape> usualInput(Dataset data, RunDraft draft) {
-    if (takesMobileNet(data, draft)) {
+  private static Optional<Shape> usualInput(Dataset data, Overrides given) {
+    if (takesMobileNet(data, given)) {
       return Optional.of(MobileNet.USUAL_INPUT);
     }
     int side = Math.min(data.height(), data.width());
-    return data.areResizable() && side >= PHOTO && draft.text(NETWORK).equals(Optional.of("lenet5"))
+    return data.areResizable() && side >= PHOTO && given.get(NETWORK).equals(Optional.of("lenet5"))
         ? Optional.of(
             new Shape(
                 data.channels(),
@@ -263,30 +300,19 @@ public final class DataDefaults {
         : Optional.empty();
   }
 
-  /** What the draft's network takes; empty if the data decides it. */
-  static Optional<Shape> input(RunDraft draft) {
-    return NetworkFile.layers(draft)
+  /** What the user's network takes; empty if the data decides it. */
+  static Optional<Shape> input(Overrides given) {
+    return NetworkFile.layers(given)
         .map(LayerStack::input)
         .or(
             () ->
-                draft
+                given
                     .data("pictures")
                     .pictures()
                     .filter(format -> !format.size().isEmpty())
                     .map(f -> new Shape(f.channels(), f.size().getFirst(), f.size().getLast())))
-        .or(() -> draft.text("model.input").flatMap(DataDefaults::shape));
-  }
-
-  /** Empty if the text is wrong, which the draft will say. */
-  private static Optional<Shape> shape(String text) {
-    List<Integer> numbers =
-        Pattern.compile("[1-9][0-9]{0,5}")
-            .matcher(text)
-            .results()
-            .map(number -> Integer.valueOf(number.group()))
-            .toList();
-    return numbers.size() == 3
-        ? Optional.of(new Shape(numbers.get(0), numbers.get(1), numbers.get(2)))
-        : Optional.empty();
+        .or(
+            () ->
+                given.get(INPUT).map(sides -> new Shape(sides.get(0), sides.get(1), sides.get(2))));
   }
 }

@@ -1,12 +1,21 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.CLASSES;
+import static io.coppice.run.settings.Settings.LEARNING_RATE;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
+import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
+
 import io.coppice.learning.export.OnnxFile;
+import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
-import java.util.Map;
-import java.util.Optional;
+import java.util.List;
 
 /**
  * Smaller default steps for a trained model. The usual ones suit random weights: with them, Adam
@@ -14,14 +23,44 @@ import java.util.Optional;
  */
 final class FineTuning {
 
+  private static final String REASON = "the model is trained already";
+
   /** They count together, and only if nobody has chosen one of these settings. */
-  static final Map<String, String> DEFAULTS =
-      Map.of(
-          "training.learning-rate", "0.02",
-          "training.server-optimiser", "adam",
-          "training.server-learning-rate", "0.01");
+  static final List<Choice<?>> DEFAULTS =
+      List.of(
+          new Choice<>(LEARNING_RATE, 0.02, REASON),
+          new Choice<>(SERVER_OPTIMISER, ServerOptimiser.ADAM, REASON),
+          new Choice<>(SERVER_LEARNING_RATE, 0.01, REASON));
 
   private FineTuning() {}
+
+  /** A model that gets new classes or is cut has much to learn, and keeps the usual steps. */
+  static void choose(RunDraft draft) {
+    boolean isChosen =
+        DEFAULTS.stream()
+            .map(Choice::setting)
+            .anyMatch(setting -> draft.isDecided(setting) || draft.content(setting).isPresent());
+    if (isChosen
+        || draft.is(POLICY, UnitPruning.NAME)
+        || Continuation.hasDensity(draft)
+        || draft.solves()) {
+      return;
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(AGENTS);
+    boolean keepsTask =
+        draft
+            .facts()
+            .previous()
+            .filter(
+                previous ->
+                    CLASSES.is(previous.source().definition(), run.getArchitecture().getClasses()))
+            .isPresent();
+    if (suits(run) && (keepsTask || isExported(run))) {
+      DEFAULTS.stream()
+          .filter(choice -> draft.ofAlgorithm(choice.setting()).isEmpty())
+          .forEach(draft::choose);
+    }
+  }
 
   /** Whether the run starts from weights of a classifier that gets Adam by default. */
   static boolean suits(TrainingRun run) {
@@ -39,13 +78,6 @@ final class FineTuning {
 
   /** Whether a run has these defaults. */
   static boolean isIn(TrainingRun run) {
-    return suits(run)
-        && DEFAULTS.keySet().stream()
-            .allMatch(
-                key ->
-                    Settings.find(key)
-                        .orElseThrow()
-                        .text(run)
-                        .equals(Optional.of(DEFAULTS.get(key))));
+    return suits(run) && DEFAULTS.stream().allMatch(choice -> choice.isIn(run));
   }
 }

@@ -1,16 +1,24 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.PARTNERS;
+import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
+
 import io.coppice.run.privacy.Voucher;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.keys.TrustedKeysFile;
+import io.coppice.schemas.TrustedKey;
+import java.nio.ByteBuffer;
 import java.security.KeyPair;
 import java.time.LocalDate;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
-/** The partners of a private run that is only a trial. The agents belong to them in turn. */
+/** The partners of a private run that is only a trial. */
 public final class LocalPartners {
 
   /** As few as a private run may have. */
@@ -28,53 +36,49 @@ public final class LocalPartners {
   }
 
   /**
-   * Adds partners and their agents to a private run: as many as {@code privacy.quorum} asks for.
+   * A coalition in which each partner has one agent, as with {@code coppice join}.
    *
    * @param keys gives the key of a partner or agent
    */
-  public static RunDraft join(RunDraft draft, Function<String, KeyPair> keys) {
-    // The rounds of solve follow from its policy.
-    RunDraft open = draft.solves() ? draft.open() : draft.open().withPolicy("none");
-    int count = open.complete().getParticipation().getExpectedAgents();
-    List<String> agents = IntStream.range(0, count).mapToObj(a -> agentId(a, count)).toList();
-    int partners =
-        draft
-            .text("privacy.quorum")
-            .filter(text -> text.matches("[3-9]|10"))
-            .map(Integer::parseInt)
-            .orElse(NAMES.size());
-    List<String> names =
-        IntStream.range(0, Math.max(NAMES.size(), Math.min(partners, count)))
-            .mapToObj(p -> "partner-" + (char) ('a' + p))
-            .toList();
-    return draft
-        .orElse("agents.trusted-keys", String.join("\n", trusted(agents, names, keys)))
-        .orElse("privacy.partners", String.join("\n", partners(names, keys)));
+  public static Facts.Members of(int count, Function<String, KeyPair> keys) {
+    return of(
+        agentIds(count),
+        IntStream.range(0, count)
+            .mapToObj(
+                p -> count <= 26 ? "partner-" + (char) ('a' + p) : "partner-" + agentId(p, count))
+            .toList(),
+        keys);
   }
 
-  /** The lines of {@code privacy.partners}. */
-  public static List<String> partners(List<String> names, Function<String, KeyPair> keys) {
-    return names.stream()
-        .map(name -> TrustedKeysFile.line(name, keys.apply(name).getPublic()))
-        .toList();
-  }
-
-  /** The lines of {@code agents.trusted-keys}. */
-  public static List<String> trusted(
+  /** A coalition whose agents belong to the partners in turn. */
+  public static Facts.Members of(
       List<String> agents, List<String> names, Function<String, KeyPair> keys) {
-    return IntStream.range(0, agents.size())
-        .mapToObj(
-            a -> {
-              String id = agents.get(a);
-              String partner = names.get(a % names.size());
-              return TrustedKeysFile.line(
-                  Voucher.sign(
-                      id,
-                      Signatures.encode(keys.apply(id).getPublic()),
-                      UNTIL,
-                      partner,
-                      keys.apply(partner).getPrivate()));
-            })
-        .toList();
+    Function<String, ByteBuffer> publicKey =
+        name -> Signatures.encode(keys.apply(name).getPublic());
+    List<TrustedKey> vouched = new ArrayList<>();
+    for (String id : agents) {
+      String partner = names.get(vouched.size() % names.size());
+      vouched.add(
+          Voucher.sign(id, publicKey.apply(id), UNTIL, partner, keys.apply(partner).getPrivate()));
+    }
+    return new Facts.Members(
+        names.stream().map(name -> new Partner(name, publicKey.apply(name))).toList(),
+        vouched,
+        List.of(),
+        Map.of());
+  }
+
+  /**
+   * A copy of settings that names the partners of {@link #NAMES}, as the files of a cluster without
+   * a coalition do.
+   */
+  public static Overrides join(Overrides given, Function<String, KeyPair> keys) {
+    Facts.Members members =
+        of(agentIds(given.get(AGENTS).orElseGet(() -> AGENTS.fallback().apply(null))), NAMES, keys);
+    return given.with(PARTNERS, members.partners()).with(TRUSTED_KEYS, members.agents());
+  }
+
+  private static List<String> agentIds(int count) {
+    return IntStream.range(0, count).mapToObj(a -> agentId(a, count)).toList();
   }
 }

@@ -20,8 +20,8 @@ final class NetworkFile {
 
   private NetworkFile() {}
 
-  private static Optional<Path> path(RunDraft draft) {
-    return draft.text(FILE).filter(file -> file.matches("(?i).*\\.onnx")).map(Path::of);
+  private static Optional<Path> path(Overrides given) {
+    return given.get(FILE).filter(file -> file.toString().matches("(?i).*\\.onnx"));
   }
 
   private static Architecture read(Path file) {
@@ -29,34 +29,34 @@ final class NetworkFile {
   }
 
   /** The user's network, if it is for images. */
-  static Optional<Backbone> backbone(RunDraft draft) {
+  static Optional<Backbone> backbone(Overrides given) {
     try {
-      return path(draft).map(draft::backbone).filter(Backbone::takesImages);
+      return path(given).map(given::backbone).filter(Backbone::takesImages);
     } catch (IllegalArgumentException e) {
-      return Optional.empty(); // the draft says what is wrong with the file
+      return Optional.empty(); // the planner says what is wrong with the file
     }
   }
 
   /** The layers of the user's file, to ask about its input. It may lack a head. */
-  static Optional<LayerStack> layers(RunDraft draft) {
-    return backbone(draft)
+  static Optional<LayerStack> layers(Overrides given) {
+    return backbone(given)
         .map(own -> UserError.reading("--model", () -> own.withHead(2).architecture()))
-        .or(() -> path(draft).map(NetworkFile::read))
+        .or(() -> path(given).map(NetworkFile::read))
         .map(Architecture::stack);
   }
 
   /** A model that was exported from a run knows its columns and classes. */
-  static Optional<DataSpec> preparation(RunDraft draft) {
+  static Optional<DataSpec> preparation(Overrides given) {
     try {
-      return path(draft).flatMap(OnnxNetwork::preparation);
+      return path(given).flatMap(OnnxNetwork::preparation);
     } catch (IllegalArgumentException e) {
-      return Optional.empty(); // the draft says what is wrong with the file
+      return Optional.empty(); // the planner says what is wrong with the file
     }
   }
 
-  /** Whether the draft's network scales its input itself, as pipelines of scikit-learn do. */
-  static boolean scalesInput(RunDraft draft) {
-    return layers(draft).filter(stack -> stack.scalesInput() || scalesPixels(stack)).isPresent();
+  /** Whether the user's network scales its input itself, as pipelines of scikit-learn do. */
+  static boolean scalesInput(Overrides given) {
+    return layers(given).filter(stack -> stack.scalesInput() || scalesPixels(stack)).isPresent();
   }
 
   /** The same factor for all channels is read as an activation. */
@@ -65,12 +65,12 @@ final class NetworkFile {
   }
 
   /**
-   * Whether the draft's network divides its input by far more than any deviation of pixels from 0
-   * to 1. It then expects them from 0 to 255, as Keras' Rescaling does.
+   * Whether the user's network divides its input by far more than any deviation of pixels from 0 to
+   * 1. It then expects them from 0 to 255, as Keras' Rescaling does.
    */
-  static boolean expectsBytes(RunDraft draft) {
+  static boolean expectsBytes(Overrides given) {
     double factor = 1;
-    for (LayerSpec layer : layers(draft).map(LayerStack::layers).orElse(List.of())) {
+    for (LayerSpec layer : layers(given).map(LayerStack::layers).orElse(List.of())) {
       if (layer instanceof LayerSpec.Scaling scaling) {
         factor *= scaling.factors().getFirst();
       } else if (layer instanceof LayerSpec.Activation line

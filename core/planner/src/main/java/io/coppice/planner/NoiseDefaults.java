@@ -3,16 +3,22 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.LEARNING_RATE;
+import static io.coppice.run.settings.Settings.LOSS;
 import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.RANGE;
+import static io.coppice.run.settings.Settings.ROUNDS;
+import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
+import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
+import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Moments;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
@@ -21,11 +27,8 @@ import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 
 /**
  * How a table is learnt under differential privacy: noisy histograms first, and then a small
@@ -48,11 +51,11 @@ public final class NoiseDefaults {
   /** Whether {@link TableDpSgd} suits a draft for the rows of a table. */
   static boolean suit(RunDraft draft) {
     return draft.hasDifferentialPrivacy()
-        && draft.text(FILE).isEmpty()
-        && SMALL.contains(draft.text(NETWORK).orElse(SHALLOW))
-        && draft.text(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME)
-        && draft.text("training.server-optimiser").isEmpty()
-        && !draft.text("model.loss").equals(Optional.of("bce"));
+        && !draft.given().has(FILE)
+        && SMALL.contains(draft.given().get(NETWORK).orElse(SHALLOW))
+        && draft.given().get(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME)
+        && !draft.given().has(SERVER_OPTIMISER)
+        && !draft.given().get(LOSS).equals(Optional.of(Loss.BCE_WITH_LOGITS));
   }
 
   /** Whether a definition trains as these defaults do. */
@@ -60,74 +63,63 @@ public final class NoiseDefaults {
     return TableDpSgd.isOf(run);
   }
 
-  /** For a draft that they {@link #suit}, while nobody has counted the people. */
-  static List<Choice> choices() {
-    return List.of(
-        new Choice(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise"),
-        new Choice(NETWORK, SHALLOW, "each weight gets noise, so fewer are better"));
-  }
-
-  /** Earlier choices for a draft, corrected by what the histograms have counted. */
-  public static List<Choice> counted(
-      List<Choice> earlier, RunDraft draft, NoisyHistograms.Result found) {
-    List<Choice> choices = new ArrayList<>(earlier);
-    String people = "about %,d people".formatted(found.people());
-    if (found.people() < FOR_HIDDEN_LAYER * found.noise()) {
-      Choice linear = new Choice(NETWORK, "logistic", people + " are too few for a hidden layer");
-      choices.replaceAll(choice -> choice.value().equals(SHALLOW) ? linear : choice);
-    }
-    if (found.people() > 20_000
-        && draft.text("privacy.range").or(() -> draft.text("training.learning-rate")).isEmpty()) {
-      double range = Math.min(found.people() / 200.0, 1000);
-      choices.add(new Choice("privacy.range", Notation.plain(range, 2), people));
-    }
-    return choices;
+  /** Chooses algorithm and network of a draft that these defaults {@link #suit}. */
+  static void chooseTraining(RunDraft draft) {
+    draft.choose(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise");
+    draft.choose(NETWORK, SHALLOW, "each weight gets noise, so fewer are better");
+    draft
+        .facts()
+        .histograms()
+        .filter(found -> found.people() < FOR_HIDDEN_LAYER * found.noise())
+        .ifPresent(
+            found ->
+                draft.choose(
+                    NETWORK,
+                    "logistic",
+                    "about %,d people are too few for a hidden layer".formatted(found.people())));
   }
 
   /**
-   * What the histograms before a run ask. Nothing without noise, for other data than the rows of a
-   * table, or if the user gives the columns or a network for them.
+   * Plans histograms before a run with noise, and leaves it the rest of its epsilon. That holds
+   * even if they fail, because some agents may have paid for them.
    *
-   * @param proposed what the operator's table suggests
-   * @param notes is told if that table has to stand for all
+   * @param wanted what the operator's table suggests
    */
-  public static Optional<DataSpec> question(
-      RunDraft draft, Dataset table, DataSpec proposed, Consumer<Diagnostic> notes) {
-    if (epsilon(draft) == 0 || !DataDefaults.needsColumns(draft, proposed)) {
-      return Optional.empty();
-    }
+  static void askAgents(RunDraft draft, Dataset table, DataSpec wanted) {
+    double spent =
+        roundedDown(
+            Histograms.SHARE * GaussianAccountant.muSquared(draft.get(EPSILON).orElseThrow()));
     if (table.width() > 1
-        || proposed.columns().size() > StatisticsQuery.MAX_COLUMNS
-        || ofHistograms(draft) < MIN_EPSILON) {
-      notes.accept(
+        || wanted.columns().size() > StatisticsQuery.MAX_COLUMNS
+        || spent < MIN_EPSILON) {
+      draft.tell(
           Diagnostic.warning(
               "no-noisy-statistics",
-              "Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. "
-                  + DataDefaults.WITHOUT_STATISTICS
-                  + " It is published without noise, so use public data there."));
-      return Optional.empty();
+              "Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. %s It is published without noise, so use public data there.",
+              DataDefaults.WITHOUT_STATISTICS));
+      return;
     }
-    notes.accept(
+    draft.tell(
         Diagnostic.info(
             "Categories, classes and value ranges of --data are published without noise."));
-    DataSpec wanted = draft.data("target").target().map(proposed::predicting).orElse(proposed);
-    return Optional.of(UserError.reading("--data", () -> NoisyHistograms.question(table, wanted)));
-  }
-
-  /** The run of histograms for a draft that has a {@link #question}. */
-  public static RunDraft histograms(RunDraft draft, DataSpec question) {
-    return draft.summing(Histograms.NAME, question).set(EPSILON + "=" + ofHistograms(draft));
-  }
-
-  /** A copy of a draft with the epsilon that its {@link #histograms} leave for training. */
-  public static RunDraft afterHistograms(RunDraft draft) {
-    double spent = ofHistograms(draft);
-    double left = Histograms.ofTraining(GaussianAccountant.muSquared(spent));
-    return draft.orElse(STATISTICS_EPSILON, "" + spent).set(EPSILON + "=" + roundedDown(left));
-  }
-
-  private static double ofHistograms(RunDraft draft) {
-    return roundedDown(Histograms.SHARE * GaussianAccountant.muSquared(epsilon(draft)));
+    String share = "the histograms' share of epsilon";
+    draft
+        .askFirst(
+            Histograms.NAME,
+            UserError.reading("--data", () -> NoisyHistograms.question(table, wanted)))
+        .derive(EPSILON, spent, share);
+    draft.choose(STATISTICS_EPSILON, spent, share);
+    draft.derive(
+        EPSILON,
+        roundedDown(Histograms.ofTraining(GaussianAccountant.muSquared(spent))),
+        "what the histograms leave for training");
+    long people = draft.facts().histograms().map(NoisyHistograms.Result::people).orElse(0L);
+    if (people > 20_000 && !draft.given().has(LEARNING_RATE)) {
+      draft.choose(
+          RANGE,
+          Moments.rounded(Math.min(people / 200.0, 1000), 2),
+          "about %,d people".formatted(people));
+    }
   }
 
   private static double roundedDown(double muSquared) {
@@ -135,21 +127,11 @@ public final class NoiseDefaults {
         / 1000;
   }
 
-  /** 0 if there is none, or if it is wrong, which the draft will say. */
-  private static double epsilon(RunDraft draft) {
-    try {
-      double epsilon = Double.parseDouble(draft.chosen(EPSILON).orElse("0"));
-      return epsilon >= MIN_EPSILON && epsilon <= 10 ? epsilon : 0;
-    } catch (NumberFormatException e) {
-      return 0;
-    }
-  }
-
   /**
    * Defaults for a run with noise that continues an earlier one. Budgets may leave only few people,
    * so its steps are so small that a sum of pure noise does little harm.
    */
-  static RunDraft continuing(RunDraft draft, RunDefinition earlier) {
+  static void continuing(RunDraft draft, RunDefinition earlier) {
     TrainingRun run = earlier.definition();
     boolean wasTable = areIn(run);
     boolean isTable =
@@ -159,20 +141,16 @@ public final class NoiseDefaults {
             && run.getLoss() != Loss.BCE_WITH_LOGITS
             && !earlier.dataSpec().columns().isEmpty()
             && suit(draft);
-    RunDraft next = draft;
+
     if (isTable || (wasTable && earlier.continuesFrom().isEmpty())) { // later runs inherit these
-      next =
-          next.orValue(ALGORITHM, TableDpSgd.NAME)
-              .orElse("rounds", "25")
-              .orElse("training.server-learning-rate", "0.005");
+      String gentle = "budgets may leave few people";
+      draft.choose(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise");
+      draft.choose(ROUNDS, 25, gentle);
+      draft.choose(SERVER_LEARNING_RATE, 0.005, gentle);
     }
-    if (isTable || (wasTable && draft.text(ALGORITHM).isEmpty())) {
-      next = next.orElse("training.weight-decay", "0");
+    if (isTable || (wasTable && !draft.given().has(ALGORITHM))) {
+      draft.choose(WEIGHT_DECAY, 0.0, "the model must not forget earlier data");
     }
-    if (earlier.hasDifferentialPrivacy() && run.getPrivacy().getStatisticsEpsilon() != null) {
-      next = next.orValue(EPSILON, totalEpsilon(run));
-    }
-    return next;
   }
 
   /**

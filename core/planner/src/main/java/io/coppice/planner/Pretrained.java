@@ -1,8 +1,13 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.DataSettings.CLASS_NAMES;
+import static io.coppice.run.settings.Settings.ALGORITHM;
+import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.POLICY;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
@@ -11,11 +16,15 @@ import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.relay.CachedFile;
+import io.coppice.run.settings.ModelFile;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The pretrained network of a draft, with a new head: MobileNet, or a user's network for images.
@@ -24,36 +33,81 @@ final class Pretrained {
 
   private Pretrained() {}
 
+  /**
+   * Reads the user's network, or gives a pretrained one a new head, which is solved instead of
+   * trained.
+   */
+  static void choose(RunDraft draft) {
+    if (hasNewHead(draft) || isSolved(draft)) {
+      draft.choose(ALGORITHM, Solve.NAME, "the network is pretrained");
+    }
+    if (draft.solves() && staysWhole(draft)) {
+      draft.choose(
+          POLICY,
+          RunDefinition.NO_PRUNING,
+          "the network has no channels to spare, so it stays whole");
+    }
+    // Later steps build the definition again, and must not read a large file each time.
+    draft.startFrom(
+        hasNewHead(draft)
+            ? UserError.reading("--model", () -> ModelFile.toLog(network(draft)))
+            : new DefinitionBuilder(draft).before(NETWORK).getModel());
+    Stream.of(note(draft), wholeLayers(draft))
+        .flatMap(Optional::stream)
+        .reduce((one, more) -> one + " " + more)
+        .map(Diagnostic::info)
+        .ifPresent(draft::tell);
+  }
+
+  /** The initial weights of an imported network, in layout order. */
+  static Optional<float[]> parameters(RunDraft draft) {
+    return hasNewHead(draft)
+        ? Optional.of(ModelFile.parameters(network(draft)))
+        : draft.get(FILE).map(ModelFile::parameters);
+  }
+
+  /** Whether a pretrained network gets a new head. Downloads nothing. */
+  static boolean hasNewHead(RunDraft draft) {
+    return isMobileNet(draft) || unfitFile(draft).isPresent();
+  }
+
   /** Whether a draft starts from the makers' weights. A run that continues has its own. */
-  static boolean isMobileNet(RunDraft draft) {
-    return draft
-        .text(FILE)
-        .map(file -> file.matches("(?i).*\\.tflite"))
-        .orElse(!draft.continues() && draft.chosen(NETWORK).equals(Optional.of(MobileNet.NAME)));
+  private static boolean isMobileNet(RunDraft draft) {
+    return !draft.continues() && isMobileNet(draft.given(), draft.get(NETWORK));
+  }
+
+  static boolean isMobileNet(Overrides given, Optional<String> network) {
+    return given
+        .get(FILE)
+        .map(file -> file.toString().matches("(?i).*\\.tflite"))
+        .orElse(network.equals(Optional.of(MobileNet.NAME)));
   }
 
   /** The user's network, if its outputs are not the draft's classes. */
   static Optional<Backbone> unfitFile(RunDraft draft) {
-    return NetworkFile.backbone(draft).filter(network -> isUnfit(network, draft));
+    return NetworkFile.backbone(draft.given()).filter(network -> isUnfit(network, draft));
   }
 
   /** Whether the user's network is the result of a run that gave it a new head. */
   static boolean isSolved(RunDraft draft) {
-    return NetworkFile.backbone(draft).filter(Backbone::hasAddedHead).isPresent();
+    return NetworkFile.backbone(draft.given()).filter(Backbone::hasAddedHead).isPresent();
   }
 
   /** Whether the user's network has no channels to cut, or has lost them in an earlier run. */
   static boolean staysWhole(RunDraft draft) {
     return (isSolved(draft) && !Continuation.hasDensity(draft))
-        || NetworkFile.layers(draft).map(ChannelSurgeon::layers).filter(List::isEmpty).isPresent();
+        || NetworkFile.layers(draft.given())
+            .map(ChannelSurgeon::layers)
+            .filter(List::isEmpty)
+            .isPresent();
   }
 
   private static boolean isUnfit(Backbone network, RunDraft draft) {
     List<String> classes = classes(draft);
     // Users may rename the classes of an exported model.
     boolean hasOthers =
-        draft.text("data.classes").or(() -> draft.text("model.classes")).isEmpty()
-            && NetworkFile.preparation(draft)
+        !draft.given().has(CLASS_NAMES, CLASSES)
+            && NetworkFile.preparation(draft.given())
                 .filter(own -> !own.classes().equals(classes))
                 .isPresent();
     return classes.size() > 1 && (hasOthers || !network.hasClasses(classes.size()));
@@ -62,14 +116,14 @@ final class Pretrained {
   private static List<String> classes(RunDraft draft) {
     List<String> named = draft.data().classes();
     return draft
-        .chosen("model.classes")
-        .filter(count -> named.isEmpty() && count.matches("\\d{1,5}"))
-        .map(count -> DataSpec.numbered(Integer.parseInt(count)).classes())
+        .get(CLASSES)
+        .filter(count -> named.isEmpty() && count < 100_000)
+        .map(count -> DataSpec.numbered(count).classes())
         .orElse(named);
   }
 
   /**
-   * The network of a draft that {@linkplain RunDraft#hasNewHead has a new head}.
+   * The network of a draft that {@linkplain #hasNewHead has a new head}.
    *
    * @throws UserError if its weights cannot be had, or it does not fit the data
    */
@@ -82,16 +136,19 @@ final class Pretrained {
     }
     return UserError.reading(
         "--model",
-        () -> NetworkFile.backbone(draft).orElseGet(() -> mobileNet(draft)).withHead(classes));
+        () ->
+            NetworkFile.backbone(draft.given())
+                .orElseGet(() -> mobileNet(draft))
+                .withHead(classes));
   }
 
   private static Backbone mobileNet(RunDraft draft) {
-    Shape input = DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT);
-    if (draft.isOnlyChecked()) {
+    Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.USUAL_INPUT);
+    if (draft.facts().purpose() == Purpose.CHECK) {
       return MobileNet.withoutWeights(input);
     }
     CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
-    Optional<Path> copy = draft.text(FILE).map(Path::of);
+    Optional<Path> copy = draft.given().get(FILE);
     byte[] bytes =
         copy.isEmpty()
             ? makers.read("train from scratch with --model lenet5")
@@ -105,11 +162,11 @@ final class Pretrained {
     return MobileNet.of(bytes, input);
   }
 
-  /** See {@link RunDraft#aboutNetwork}. */
+  /** What a person should know about a new head. */
   static Optional<String> note(RunDraft draft) {
     String head = "a new head for %d classes.".formatted(classes(draft).size());
     if (isMobileNet(draft)) {
-      Shape input = DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT);
+      Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.USUAL_INPUT);
       return Optional.of(
           "The network is Google's MobileNet, pretrained on ImageNet, with %s It sees %s in %d x %d pixels; data.pictures changes that."
               .formatted(
@@ -125,7 +182,7 @@ final class Pretrained {
             network ->
                 "%s does not have these classes, so %s %s%s"
                     .formatted(
-                        Path.of(draft.text(FILE).orElseThrow()).getFileName(),
+                        draft.get(FILE).orElseThrow().getFileName(),
                         network.hasHead() ? "its last layer is replaced by" : "it gets",
                         head,
                         aboutPixels(draft.data().scaling())));
@@ -148,7 +205,7 @@ final class Pretrained {
 
   /** Says how much of the user's network a cut cannot reach. */
   static Optional<String> wholeLayers(RunDraft draft) {
-    return NetworkFile.layers(draft)
+    return NetworkFile.layers(draft.given())
         .filter(_ -> draft.solves() && !isSolved(draft))
         .map(
             stack ->

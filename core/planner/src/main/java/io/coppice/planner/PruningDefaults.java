@@ -1,5 +1,14 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.COST;
+import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
+import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
+import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
+import static io.coppice.run.settings.Settings.ROUNDS;
+import static io.coppice.run.settings.Settings.TARGET_COST;
+
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.nn.Architecture;
@@ -23,10 +32,6 @@ import java.util.Optional;
  */
 final class PruningDefaults {
 
-  static final String POLICY = "pruning.policy";
-  static final String COST = "pruning.target-cost";
-  static final String EVERY = "pruning.reconfigure-every";
-
   /** Pruning that saves less than this share is not worth it. */
   private static final double MIN_SAVING = 0.15;
 
@@ -40,12 +45,43 @@ final class PruningDefaults {
 
   private PruningDefaults() {}
 
+  static void choose(RunDraft draft) {
+    Overrides given = draft.given();
+    if (!given.trainsNetwork()
+        || draft.solves()
+        || draft.isDecided(POLICY)
+        || asksForPruneFl(given)) {
+      return;
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
+    // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
+    boolean isShort =
+        !given.has(ROUNDS) && run.getRounds() < PRUNEFL_ROUNDS && draft.is(INITIAL_PRUNING, false);
+    if (draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isShort) {
+      try {
+        of(run).forEach(draft::choose);
+      } catch (IllegalArgumentException e) {
+        return; // the network does not fit its data, and the validator will say why
+      }
+      if (given.has(TARGET_COST)) { // also where the default would not cut
+        draft.choose(POLICY, UnitPruning.NAME, "you have set " + TARGET_COST);
+      }
+    }
+  }
+
+  /** Settings such as {@code --density} need no {@code --pruning prunefl}. */
+  private static boolean asksForPruneFl(Overrides given) {
+    return !given.has(TARGET_COST)
+        && (given.has(IMPORTANCE_ENCODING, IMPORTANCE_SHARE, COST)
+            || given.enabled().anyMatch(setting -> setting.isIn("pruning")));
+  }
+
   /**
    * The policy, and then its settings.
    *
    * @param run has its data, network and rounds
    */
-  static List<Choice> of(TrainingRun run) {
+  static List<Choice<?>> of(TrainingRun run) {
     if (run.getRounds() < UnitPruning.MIN_ROUNDS) {
       return none("cutting units needs at least " + UnitPruning.MIN_ROUNDS + " rounds");
     }
@@ -64,14 +100,14 @@ final class PruningDefaults {
 
   /** Whether a run that cuts units has the size that it would get by default. */
   static boolean areIn(TrainingRun run) {
-    String cost = String.valueOf(run.getPruning().getTargetCost());
+
     return run.getPrivacy() != null
         && (!RunDefinition.hasDifferentialPrivacy(run) || NoiseDefaults.areIn(run))
         && of(run).stream()
-            .anyMatch(choice -> choice.key().equals(COST) && choice.value().equals(cost));
+            .anyMatch(choice -> choice.setting().equals(TARGET_COST) && choice.isIn(run));
   }
 
-  private static List<Choice> cut(TrainingRun run, Architecture network) {
+  private static List<Choice<?>> cut(TrainingRun run, Architecture network) {
     boolean isTable = network.height() == 1;
     if (isTable && network.classes() > MANY_CLASSES) {
       return none("a table with over " + MANY_CLASSES + " classes needs all neurons");
@@ -80,34 +116,35 @@ final class PruningDefaults {
     if (hasNoise && network.classes() > FEW_CLASSES) {
       return none("with noise, over " + FEW_CLASSES + " classes need all neurons");
     }
-    Choice policy =
-        new Choice(
+    Choice<?> policy =
+        new Choice<>(
             POLICY,
             UnitPruning.NAME,
             "cutting whole neurons and channels shrinks the updates and the model");
     if (!ImportedNetwork.isBuiltIn(run)) {
       return List.of(
-          policy, new Choice(COST, "0.5", "your own network may have few units to spare"));
+          policy, new Choice<>(TARGET_COST, 0.5, "your own network may have few units to spare"));
     }
     boolean isAtOnce = isTable ? network.classes() <= FEW_CLASSES : isLarge(network);
-    Choice cost =
-        hasNoise ? new Choice(COST, "0.5", "the network is small already") : cost(network);
+    Choice<?> cost =
+        hasNoise ? new Choice<>(TARGET_COST, 0.5, "the network is small already") : cost(network);
     return isAtOnce
-        ? List.of(policy, cost, new Choice(EVERY, "1", "it is cut in the first three rounds"))
+        ? List.of(
+            policy, cost, new Choice<>(RECONFIGURE_EVERY, 1, "it is cut in the first three rounds"))
         : List.of(policy, cost);
   }
 
-  private static Choice cost(Architecture network) {
+  private static Choice<?> cost(Architecture network) {
     if (network.height() == 1 && network.classes() > 2) {
-      return new Choice(COST, "0.5", "several classes need half of the network");
+      return new Choice<>(TARGET_COST, 0.5, "several classes need half of the network");
     }
     if (network.height() > 1 && (network.channels() > 1 || network.classes() > MANY_CLASSES)) {
-      return new Choice(
-          COST,
-          isLarge(network) ? "0.5" : "0.7",
+      return new Choice<>(
+          TARGET_COST,
+          isLarge(network) ? 0.5 : 0.7,
           "colour images and many classes need more channels");
     }
-    return new Choice(COST, "0.25", "a quarter of the network is usually enough");
+    return new Choice<>(TARGET_COST, 0.25, "a quarter of the network is usually enough");
   }
 
   /** On a thin link, each round before the cut takes minutes. */
@@ -115,13 +152,13 @@ final class PruningDefaults {
     return network.layout().prunableSize() > 1_000_000;
   }
 
-  private static List<Choice> none(String reason) {
-    return List.of(new Choice(POLICY, RunDefinition.NO_PRUNING, reason));
+  private static List<Choice<?>> none(String reason) {
+    return List.of(new Choice<>(POLICY, RunDefinition.NO_PRUNING, reason));
   }
 
-  private static List<Choice> fallback(TrainingRun run, String reason) {
+  private static List<Choice<?>> fallback(TrainingRun run, String reason) {
     return run.getRounds() >= PRUNEFL_ROUNDS
-        ? List.of(new Choice(POLICY, PruneFl.NAME, reason))
+        ? List.of(new Choice<>(POLICY, PruneFl.NAME, reason))
         : none(reason + ", and the run is too short for prunefl");
   }
 

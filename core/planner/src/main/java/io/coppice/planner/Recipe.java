@@ -1,19 +1,28 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.ALGORITHM;
+import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
+import static io.coppice.run.settings.Settings.LONG_SUMS;
+import static io.coppice.run.settings.Settings.LOSS;
+import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.RANGE;
+import static io.coppice.run.settings.Settings.ROUNDS;
+
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Setting;
+import io.coppice.run.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
-import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -21,10 +30,6 @@ import java.util.stream.Stream;
  * rates, rounds, pruning and encoding. An owner is asked unless they are Coppice's defaults.
  */
 public final class Recipe {
-
-  private static final String KEYS =
-      "algorithm|rounds|model\\.(network|loss)|privacy\\.range"
-          + "|(training(?!\\.long-sums)|pruning(?!\\.initial)|encoding)\\..*";
 
   private Recipe() {}
 
@@ -39,11 +44,11 @@ public final class Recipe {
       return List.of();
     }
     TrainingRun definition = run.definition();
-    List<Choice> chosen = choices(run);
+    List<Choice<?>> chosen = choices(run);
     List<String> found = new ArrayList<>();
-    for (Setting setting : Settings.ALL) {
-      Optional<String> value = setting.text(definition).filter(_ -> setting.key().matches(KEYS));
-      if (value.isPresent() && !isDefault(run, setting, value.get(), chosen)) {
+    for (Setting<?> setting : Settings.ALL) {
+      Optional<String> value = setting.text(definition).filter(_ -> includes(setting));
+      if (value.isPresent() && !isDefault(run, setting, chosen)) {
         found.add(setting.key() + " " + value.get());
       }
     }
@@ -67,47 +72,43 @@ public final class Recipe {
   }
 
   /** The defaults that replace those of {@link Settings}. A setting may have several. */
-  private static List<Choice> choices(RunDefinition run) {
+  private static List<Choice<?>> choices(RunDefinition run) {
     TrainingRun definition = run.definition();
-    List<Choice> choices = new ArrayList<>(run.algorithm().defaults());
-    Stream.of("fedavg", "solve")
-        .forEach(name -> choices.add(new Choice(Settings.ALGORITHM, name, "")));
+    List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
+    Stream.of("fedavg", "solve").forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
     if (run.continuesFrom().isPresent() || run.algorithm().solvesHead()) {
-      choices.add(new Choice(PruningDefaults.POLICY, RunDefinition.NO_PRUNING, ""));
+      choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
     } else if (run.algorithm().trainsNetwork()) {
       choices.addAll(PruningDefaults.of(definition));
     }
     if (FineTuning.isIn(definition)) {
-      FineTuning.DEFAULTS.forEach((key, value) -> choices.add(new Choice(key, value, "")));
+      choices.addAll(FineTuning.DEFAULTS);
     }
     return choices;
   }
 
-  private static boolean isDefault(
-      RunDefinition run, Setting setting, String value, List<Choice> choices) {
-    String key = setting.key();
-    if (key.equals(Settings.NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
+  private static boolean isDefault(RunDefinition run, Setting<?> setting, List<Choice<?>> choices) {
+
+    if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead
     }
-    if (key.startsWith("training.") && run.algorithm().solvesHead()) {
+    if (setting.isIn("training") && run.algorithm().solvesHead()) {
       return true; // it takes no steps
     }
-    List<String> chosen =
-        choices.stream().filter(choice -> choice.key().equals(key)).map(Choice::value).toList();
+    List<Choice<?>> chosen =
+        choices.stream().filter(choice -> choice.setting().equals(setting)).toList();
     if (!chosen.isEmpty()) {
-      return chosen.stream().anyMatch(one -> areEqual(one, value));
+      return chosen.stream().anyMatch(choice -> choice.isIn(run.definition()));
     }
-    boolean isFallback = areEqual(setting.fallback().apply(run.definition()), value);
     return run.algorithm().solvesHead()
-        ? isFallback
-        : TrainingDefaults.mayChoose(run, key, value, isFallback);
+        ? !setting.isChanged(run.definition())
+        : TrainingDefaults.mayChoose(run, setting);
   }
 
-  private static boolean areEqual(String one, String other) {
-    try {
-      return one != null && new BigDecimal(one).compareTo(new BigDecimal(other)) == 0;
-    } catch (NumberFormatException e) {
-      return one.equals(other);
-    }
+  private static boolean includes(Setting<?> setting) {
+    return Set.of(ALGORITHM, ROUNDS, NETWORK, LOSS, RANGE).contains(setting)
+        || (setting.isIn("training") && !setting.equals(LONG_SUMS))
+        || (setting.isIn("pruning") && !setting.isIn(INITIAL_PRUNING.key()))
+        || setting.isIn("encoding");
   }
 }

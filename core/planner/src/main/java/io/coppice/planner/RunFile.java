@@ -133,7 +133,7 @@ final class RunFile {
     Path directory = file.toAbsolutePath().getParent();
     return value.isTextual()
         ? Settings.find(key)
-            .map(setting -> setting.kind().located(value.textValue(), directory))
+            .map(setting -> setting.type().located(value.textValue(), directory))
             .<JsonNode>map(TextNode::valueOf)
             .orElse(value)
         : value;

@@ -3,10 +3,10 @@ package io.coppice.planner;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
@@ -37,7 +37,7 @@ public final class SettingsText {
             """
                 .formatted(LogKeys.NAME_WORDS));
     String group = "";
-    for (Setting setting : Settings.ALL) {
+    for (Setting<?> setting : Settings.ALL) {
       String path = setting.key().substring(0, setting.key().lastIndexOf('.') + 1);
       if (!path.equals(group)) {
         group = path;
@@ -48,7 +48,7 @@ public final class SettingsText {
               .formatted(
                   "# " + setting.key() + ": " + setting.byDefault(),
                   setting.about(),
-                  setting.kind().words()));
+                  setting.type().words()));
     }
     return file.toString();
   }
@@ -106,12 +106,12 @@ public final class SettingsText {
    */
   public static Map<String, String> description(TrainingRun run) {
     Map<String, String> lines = new LinkedHashMap<>();
-    for (Setting setting : Settings.ALL) {
+    for (Setting<?> setting : Settings.ALL) {
       int dot = setting.key().indexOf('.');
       String group = dot < 0 ? "run" : setting.key().substring(0, dot);
       setting
           .text(run)
-          .filter(text -> !text.equals(setting.fallback().apply(run)) || setting.isAlwaysShown())
+          .filter(_ -> setting.isChanged(run) || setting.isAlwaysShown())
           .ifPresent(
               text ->
                   lines.merge(
@@ -142,20 +142,20 @@ public final class SettingsText {
     // A run from before this setting must still be resumed by the command that has started it.
     boolean takesAll = one.getTraining().getLongSums() == LongSums.TAKE;
     return Settings.ALL.stream()
-        .filter(setting -> !takesAll || !setting.key().equals(Settings.LONG_SUMS))
-        .filter(setting -> !isSameData || !setting.key().startsWith("data."))
+        .filter(setting -> !takesAll || !setting.equals(Settings.LONG_SUMS))
+        .filter(setting -> !isSameData || !setting.isIn("data"))
         .filter(setting -> !isSame(setting.value(one), setting.value(other)))
         .map(setting -> difference(setting, text(setting, one), text(setting, other)))
         .findFirst();
   }
 
-  private static String difference(Setting setting, String one, String other) {
+  private static String difference(Setting<?> setting, String one, String other) {
     return one.equals(other)
         ? "another " + setting.key()
         : setting.key() + " " + one + ", not " + other;
   }
 
-  private static String text(Setting setting, TrainingRun run) {
+  private static String text(Setting<?> setting, TrainingRun run) {
     return setting.text(run).orElse("none");
   }
 

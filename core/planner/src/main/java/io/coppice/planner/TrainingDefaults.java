@@ -1,35 +1,47 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.BATCH;
+import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
+import static io.coppice.run.settings.Settings.LOCAL_STEPS;
 import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.ROUNDS;
+import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Moments;
 import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.training.WeightDecay;
-import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Settings;
+import io.coppice.run.Setting;
 import io.coppice.schemas.EvaluationMode;
+import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
-import java.io.PrintWriter;
 import java.util.List;
-import java.util.Optional;
-import java.util.stream.Stream;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 
 /** Derives from the size of a table, or of few images, which network to train and for how long. */
 public final class TrainingDefaults {
 
   /** Tables with fewer rows are small: few agents and rounds are enough. */
-  private static final int SMALL = 1000;
+  static final int SMALL = 1000;
 
   /** With fewer images, the agent that prunes first would learn its own by heart. */
   private static final int FEW_IMAGES = 10_000;
 
-  private static final String DECAY = "training.weight-decay";
+  /** By the fewest samples per agent that get them. */
+  private static final NavigableMap<Integer, Integer> BATCH_SIZES =
+      new TreeMap<>(Map.of(0, 10, 100, 20, SMALL, 50, 20_000, 100));
 
+  private static final int MIN_STEPS = 20;
+  private static final int MAX_STEPS_PER_EPOCH = 50;
+  private static final int SHORT_RUN = 30;
+  private static final int USUAL_RUN = 50;
   private static final double LARGEST_DECAY = 0.03;
 
   /** Pixels on each side. */
@@ -38,12 +50,12 @@ public final class TrainingDefaults {
   private TrainingDefaults() {}
 
   /**
-   * Whether {@link #of} has defaults for these data: tables, and few images. The others suit large
+   * Whether this class has defaults for these data: tables, and few images. The others suit large
    * sets of images.
    *
    * @param samples of all agents
    */
-  public static boolean exist(Dataset data, int samples) {
+  private static boolean exist(Dataset data, int samples) {
     return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
   }
 
@@ -52,98 +64,112 @@ public final class TrainingDefaults {
     return data.height() == 1 || samples < SMALL;
   }
 
-  /**
-   * Number of agents that share a table in one process.
-   *
-   * @param groups of samples that stay together; each agent needs one
-   */
-  public static Choice agents(int rows, int groups) {
-    int usual = rows < SMALL ? 3 : 10;
-    String reason = rows < SMALL ? "fewer than 1,000 samples" : "at least 1,000 samples";
-    return new Choice(
-        "agents.expected",
-        String.valueOf(Math.min(usual, groups)),
-        groups < usual ? "one for each group of samples" : reason);
+  /** Chooses how to train on a table, or on few images. */
+  static void choose(RunDraft draft) {
+    Facts facts = draft.facts();
+    if (facts.data().isEmpty()
+        || draft.continues()
+        || draft.solves()
+        || !draft.given().trainsNetwork()) {
+      return;
+    }
+    Dataset own = facts.data().get().own();
+    int agents = draft.get(AGENTS).orElseGet(() -> AGENTS.fallback().apply(null));
+    if (areRows(own) && NoiseDefaults.suit(draft)) {
+      NoiseDefaults.chooseTraining(draft);
+    } else if (facts.simulation().isPresent() && !draft.isPrivate()) {
+      choose(draft, own, facts.simulation().get().samples(), own.size() / agents);
+    } else if (facts.statistics().isPresent()) {
+      // The statistics count rows, and a window has several.
+      int samples =
+          Math.clamp(
+              facts.statistics().get().label().filled() / own.width(), agents, Integer.MAX_VALUE);
+      choose(draft, own, samples, samples / agents);
+    } else {
+      choose(draft, own, own.size(), own.size());
+    }
   }
 
   /**
-   * How to train on a table, or on few images.
-   *
-   * @param draft from {@link DataDefaults#of}
-   * @param data gives the network
-   * @param rows of all agents
-   * @param ofAgent rows of each agent
+   * @param samples of all agents
+   * @param ofAgent samples of each agent
    */
-  public static List<Choice> of(RunDraft draft, Dataset data, int rows, int ofAgent) {
-    if (draft.solves() || !draft.trainsNetwork()) {
-      return List.of();
+  static void choose(RunDraft draft, Dataset data, int samples, int ofAgent) {
+    if (!exist(data, samples)) {
+      return;
     }
-    if (areRows(data) && NoiseDefaults.suit(draft)) {
-      return NoiseDefaults.choices();
+    boolean isTable = data.height() == 1;
+    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK)) {
+      draft.choose(
+          NETWORK,
+          network(areRows(data), data.channels(), data.height(), data.width()),
+          isTable
+              ? "the data are a table"
+              : fitsLenet(data) ? "these are images" : "the images are too small for others");
     }
-    int batch =
-        ofAgent < 100
-            ? Math.clamp(data.size(), 1, 10)
-            : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
+    draft.choose(
+        ROUNDS,
+        samples < SMALL ? SHORT_RUN : USUAL_RUN,
+        !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
+    draft.choose(INITIAL_PRUNING, false, "the network is small");
+    if (draft.hasDifferentialPrivacy()) {
+      return; // its algorithm fixes the steps
+    }
+    int batch = BATCH_SIZES.floorEntry(ofAgent).getValue();
+    if (ofAgent < batch) {
+      batch = Math.clamp(data.size(), 1, batch);
+    }
     // A number to predict allows only half the step size.
     int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
-    int steps = Math.clamp((long) epochs * (ofAgent / batch), 20, 50 * epochs);
     String size = String.format("%,d samples per agent", ofAgent);
-    List<Choice> choices =
-        List.of(
-            DataDefaults.takesMobileNet(data, draft)
-                ? new Choice(NETWORK, MobileNet.NAME, "these are photos")
-                : network(data),
-            new Choice("training.batch", String.valueOf(batch), size),
-            new Choice("training.local-steps", String.valueOf(steps), size),
-            rounds(data, rows),
-            new Choice("pruning.initial", "false", "the network is small"));
-    if (data.areResizable()
-        && DataDefaults.input(draft).isEmpty()
-        && !DataDefaults.takesMobileNet(data, draft)) {
-      String shape = List.of(data.channels(), data.height(), data.width()).toString();
-      return Stream.concat(
-              choices.stream(),
-              Stream.of(new Choice("model.input", shape, "channels, height, width")))
-          .toList();
+    draft.choose(BATCH, batch, size);
+    draft.choose(
+        LOCAL_STEPS,
+        Math.clamp((long) epochs * (ofAgent / batch), MIN_STEPS, MAX_STEPS_PER_EPOCH * epochs),
+        size);
+    if (areRows(data) && !DataDefaults.hasOtherNetwork(draft.given())) {
+      double decay =
+          Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
+              * WeightDecay.ofClasses(data.classes());
+      draft.choose(
+          WEIGHT_DECAY, Moments.rounded(decay, 2), String.format("%,d rows in all", samples));
     }
-    return areRows(data)
-        ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows, data.classes()))).toList()
-        : choices;
+  }
+
+  private static String network(boolean areRows, int channels, int height, int width) {
+    return areRows ? "tabular" : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
   }
 
   /**
-   * Whether {@link #of} may choose a value for a run's kind of data. A partner does not know how
+   * Whether the planner may choose a run's value for its kind of data. A partner does not know how
    * many rows the others have, so it accepts the choices for all sizes.
-   *
-   * @param isFallback whether the value is the default where this class chooses none
    */
-  static boolean mayChoose(RunDefinition run, String key, String value, boolean isFallback) {
-    List<Integer> input = run.definition().getArchitecture().getInputShape();
+  static boolean mayChoose(RunDefinition run, Setting<?> setting) {
+    TrainingRun definition = run.definition();
+    LocalTraining training = definition.getTraining();
+    List<Integer> input = definition.getArchitecture().getInputShape();
+    String network = definition.getArchitecture().getNetwork();
     boolean areImages = input.get(1) > 1;
     boolean areRows = !run.dataSpec().columns().isEmpty() && input.get(2) == 1;
     // The operator chooses the size of photos, and could avoid convolutions by a very flat one.
     boolean isStrip =
-        areImages && value.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
-    boolean isChosen =
-        switch (key) {
-          case "rounds" -> value.matches("30|50");
-          case "training.batch" -> value.matches("10|20|50|100");
-          case "training.local-steps" -> isWithin(value, 20, areRows ? 100 : 50);
-          case DECAY -> isWithin(value, 0, areRows ? LARGEST_DECAY : 0);
-          case NETWORK ->
-              !isStrip
-                  && value.equals(
-                      areRows
-                          ? "tabular"
-                          : fitsLenet(input.get(0), input.get(1), input.get(2)) ? "lenet5" : "mlp");
-          default -> isFallback;
-        };
-    return isChosen || (isFallback && areImages); // large sets of images keep the fallbacks
-  }
-
-  private static boolean isWithin(String number, double least, double most) {
-    return Double.parseDouble(number) >= least && Double.parseDouble(number) <= most;
+        areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
+    Map<Setting<?>, Boolean> isChosen =
+        Map.of(
+            ROUNDS,
+            List.of(SHORT_RUN, USUAL_RUN).contains(definition.getRounds()),
+            BATCH,
+            BATCH_SIZES.containsValue(training.getBatchSize()),
+            LOCAL_STEPS,
+            training.getLocalSteps() >= MIN_STEPS
+                && training.getLocalSteps() <= MAX_STEPS_PER_EPOCH * (areRows ? 2 : 1),
+            WEIGHT_DECAY,
+            training.getWeightDecay() <= (areRows ? LARGEST_DECAY : 0),
+            NETWORK,
+            !isStrip && network.equals(network(areRows, input.get(0), input.get(1), input.get(2))));
+    boolean isFallback = !setting.isChanged(definition);
+    // Large sets of images keep the fallbacks.
+    return isChosen.getOrDefault(setting, isFallback) || (isFallback && areImages);
   }
 
   /** Whether each sample is one row of a table. */
@@ -151,41 +177,27 @@ public final class TrainingDefaults {
     return !data.features().isEmpty() && data.width() == 1;
   }
 
-  private static Choice weightDecay(int rows, int classes) {
-    double decay =
-        Math.min(LARGEST_DECAY, WeightDecay.ofSamples(rows)) * WeightDecay.ofClasses(classes);
-    return new Choice(DECAY, Notation.plain(decay, 2), String.format("%,d rows in all", rows));
-  }
-
-  private static Choice rounds(Dataset data, int rows) {
-    if (rows >= SMALL) {
-      return new Choice("rounds", "50", data.height() == 1 ? "a table" : "few images");
+  /**
+   * Stops early after three evaluations without progress, or a fifth of a long run, because late
+   * gains come slowly.
+   */
+  static void choosePatience(RunDraft draft) {
+    if (draft.given().has(ROUNDS)
+        || draft.isDecided(EVALUATION_PATIENCE)
+        || draft.continues()
+        || draft.hasDifferentialPrivacy()
+        || draft.solves()
+        || !draft.given().trainsNetwork()) {
+      return;
     }
-    return new Choice("rounds", "30", data.height() == 1 ? "a small table" : "few images");
-  }
-
-  private static Choice network(Dataset data) {
-    if (data.height() == 1) {
-      return new Choice(NETWORK, areRows(data) ? "tabular" : "mlp", "the data are a table");
+    TrainingRun run = new DefinitionBuilder(draft).before(EVALUATION_PATIENCE);
+    if (ImportedNetwork.isComputable(run)
+        && run.getEvaluation().getMode() == EvaluationMode.CENTRAL) {
+      draft.choose(
+          EVALUATION_PATIENCE,
+          Math.clamp(3L * run.getEvaluation().getEvery(), run.getRounds() / 5, run.getRounds()),
+          "rounds without progress on test data end the run, unless you give --rounds");
     }
-    return fitsLenet(data)
-        ? new Choice(NETWORK, "lenet5", "these are images")
-        : new Choice(NETWORK, "mlp", "the images are too small for others");
-  }
-
-  /** Three evaluations, or a fifth of a long run, because late gains come slowly. */
-  static Optional<Choice> patience(TrainingRun run) {
-    if (!ImportedNetwork.isComputable(run)
-        || run.getEvaluation().getMode() != EvaluationMode.CENTRAL) {
-      return Optional.empty();
-    }
-    int rounds =
-        Math.clamp(3L * run.getEvaluation().getEvery(), run.getRounds() / 5, run.getRounds());
-    return Optional.of(
-        new Choice(
-            RunDraft.PATIENCE,
-            String.valueOf(rounds),
-            "rounds without progress on test data end the run, unless you give --rounds"));
   }
 
   /** Whether images are large enough for the usual network. */
@@ -199,45 +211,6 @@ public final class TrainingDefaults {
       return true;
     } catch (IllegalArgumentException e) {
       return false;
-    }
-  }
-
-  /** Whether a choice counts, because nobody has made another one. */
-  public static boolean isOpen(Choice choice, RunDraft draft) {
-    boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
-    boolean isFixed = choice.key().startsWith("training.") && draft.hasDifferentialPrivacy();
-    boolean isForeign = choice.key().equals(DECAY) && DataDefaults.hasOtherNetwork(draft);
-    return !isInFile && !isForeign && !isFixed && draft.text(choice.key()).isEmpty();
-  }
-
-  /**
-   * Says which settings follow from the data or from {@code privacy.epsilon}, and why.
-   *
-   * @param out gets only warnings
-   */
-  public static void explain(
-      List<Choice> choices, RunDraft draft, TrainingRun run, PrintWriter out, PrintWriter details) {
-    List<Choice> all = Stream.concat(choices.stream(), draft.lateChoices(run).stream()).toList();
-    explain("Settings chosen for these data (change them with --set)", all, 25, details);
-    explain(
-        "Settings that follow from "
-            + draft
-                .algorithm()
-                .filter(_ -> !draft.hasDifferentialPrivacy())
-                .orElse(Settings.EPSILON),
-        draft.algorithmChoices(),
-        29,
-        details);
-    PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(out::println);
-  }
-
-  private static void explain(String title, List<Choice> choices, int width, PrintWriter out) {
-    if (!choices.isEmpty()) {
-      out.printf("%n%s:%n", title);
-      choices.forEach(
-          c -> out.printf("  %-" + width + "s %-9s (%s)%n", c.key(), c.value(), c.reason()));
-      out.println();
-      out.flush();
     }
   }
 }

@@ -1,5 +1,4 @@
 /**
- * Builds a definition from options, files, data and earlier runs. Only those who start runs need
- * it.
+ * The defaults of a run. {@link io.coppice.planner.RunPlanner} lists the steps that choose them.
  */
 package io.coppice.planner;

@@ -42,8 +42,8 @@ class ContinuationTest {
   private float[] parameters;
   private Mask mask;
 
-  private static RunDraft draft(String settings) {
-    RunDraft draft = new RunDraft();
+  private static Overrides draft(String settings) {
+    Overrides draft = new Overrides();
     Stream.of(settings.split(" ")).filter(setting -> !setting.isEmpty()).forEach(draft::set);
     return draft;
   }
@@ -56,9 +56,7 @@ class ContinuationTest {
   }
 
   private TrainingRun next(String settings, String... classes) {
-    RunDraft draft = Continuation.settings(draft(settings), run, false);
-    TrainingRun next =
-        Continuation.network(draft, run, FROM, mask, List.of(classes)).complete().build();
+    TrainingRun next = Plans.define(draft(settings), Plans.after(run, mask, List.of(classes)));
     parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
     next.setModel(
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
@@ -127,12 +125,20 @@ class ContinuationTest {
   @Test
   void keepsItsKnotsAlthoughNewDataSuggestOthers() {
     DataSpec old = table(0, 1, 2);
-    run = RunDefinition.of(draft("model.network=tabular").preparing(old).complete().build(), 0);
-    RunDraft draft = Continuation.settings(draft("").preparing(table(5, 7, 9)), run, false);
+    run =
+        RunDefinition.of(
+            draft(
+                    "model.network=tabular data.label=label data.classes=[a,b] data.columns="
+                        + old.toJson().get("columns"))
+                .complete()
+                .build(),
+            0);
+    Facts facts =
+        Plans.after(run, Mask.full(run.layout()), List.of("c"))
+            .with(new Facts.Data(null, table(5, 7, 9)));
 
-    RunDraft next = Continuation.network(draft, run, FROM, Mask.full(run.layout()), List.of("c"));
+    DataSpec spec = LogData.read(Plans.define(draft(""), facts));
 
-    DataSpec spec = LogData.read(next.complete().build());
     assertThat(spec.classes()).containsExactly("a", "b", "c");
     assertThat(spec.columns()).isEqualTo(old.columns());
   }
@@ -153,7 +159,10 @@ class ContinuationTest {
             .build();
 
     assertThatThrownBy(
-            Continuation.settings(draft(""), RunDefinition.of(earlier, 0), true)::complete)
+            () ->
+                Plans.define(
+                    draft(""),
+                    Plans.after(RunDefinition.of(earlier, 0)).with(LocalPartners.of(0, null))))
         .hasMessageContainingAll("needs privacy.partners", "needs agents.trusted-keys");
   }
 

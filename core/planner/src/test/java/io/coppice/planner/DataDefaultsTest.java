@@ -7,8 +7,10 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.run.Choice;
+import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
@@ -18,9 +20,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
-import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,28 +49,33 @@ class DataDefaultsTest {
     "900000,  72000, 10, 100, 50, 50, 0.000017",
   })
   void trainingFollowsFromTheSizeOfATable(
-      int rows, int ofAgent, String agents, String batch, String steps, String rounds, String decay)
+      int rows, int ofAgent, int agents, int batch, int steps, int rounds, double decay)
       throws IOException {
-    assertThat(TrainingDefaults.agents(rows, rows).value()).isEqualTo(agents);
-    assertThat(TrainingDefaults.of(new RunDraft(), table(10), rows, ofAgent))
-        .extracting(Choice::value)
-        .containsExactly("tabular", batch, steps, rounds, "false", decay);
+    assertThat(new Simulation(rows, rows, Map.of()).shares(new Overrides())).isEqualTo(agents);
+    RunDraft draft = new RunDraft(new Overrides(), Facts.of(Purpose.EXPERIMENT));
+    TrainingDefaults.choose(draft, table(10), rows, ofAgent);
+    assertThat(
+            Stream.<Setting<?>>of(
+                    Settings.NETWORK,
+                    Settings.BATCH,
+                    Settings.LOCAL_STEPS,
+                    Settings.ROUNDS,
+                    Settings.INITIAL_PRUNING,
+                    Settings.WEIGHT_DECAY)
+                .<Object>map(setting -> draft.get(setting).orElseThrow()))
+        .containsExactly("tabular", batch, steps, rounds, false, decay);
   }
 
   @Test
   void anAlgorithmWithoutANetworkKeepsItsOwnRounds() throws IOException {
-    RunDraft draft = new RunDraft().set("algorithm=statistics");
+    Overrides draft = new Overrides().set("algorithm=statistics");
 
-    assertThat(TrainingDefaults.of(draft, table(10), 120, 32)).isEmpty();
+    assertThat(definition(draft, table(40)).definition().getRounds())
+        .isEqualTo(StatisticsQuery.ROUNDS);
   }
 
-  private static RunDefinition definition(RunDraft draft, Dataset data) {
-    TrainingRun run =
-        DataDefaults.of(draft, data, data.spec())
-            .complete()
-            .setRunId("r")
-            .setCreatedAt(Instant.EPOCH)
-            .build();
+  private static RunDefinition definition(Overrides draft, Dataset data) {
+    TrainingRun run = Plans.define(draft, Plans.of(data, data.spec()));
     return RunDefinition.of(run, 0);
   }
 
@@ -76,18 +84,18 @@ class DataDefaultsTest {
     Dataset data = table(40);
     DataSpec pooled = data.spec().with(List.of("a", "b"), List.of(0.998, 0.00167));
     KeyPair key = Signatures.newKeyPair();
-    RunDraft draft = LocalPartners.join(new RunDraft().set("privacy=true"), _ -> key);
-    TrainingRun.Builder run = DataDefaults.of(draft, data, pooled).complete();
+    Overrides draft = LocalPartners.join(new Overrides().set("privacy=true"), _ -> key);
+    TrainingRun run = Plans.define(draft, Plans.of(data, pooled));
     assertThat(run.getTraining().getClassWeights()).isTrue();
     assertThat(run.getData().getShares()).containsExactly(0.998, 0.0101);
-    assertThat(DataDefaults.of(new RunDraft(), data, pooled).complete().getData().getShares())
+    assertThat(Plans.define(new Overrides(), Plans.of(data, pooled)).getData().getShares())
         .isEqualTo(pooled.shares());
   }
 
   @Test
   void definitionDescribesTheTable() throws IOException {
     Dataset data = table(40);
-    RunDefinition definition = definition(new RunDraft(), data);
+    RunDefinition definition = definition(new Overrides(), data);
     assertThat(definition.dataSpec()).isEqualTo(data.spec());
     assertThat(definition.preprocess(data).channels()).isEqualTo(4);
   }
@@ -100,7 +108,7 @@ class DataDefaultsTest {
     Files.writeString(
         file, "a,b,c,d,label\n" + "5.5,2,3.5,1.5,x\n6.5,3,4.5,1.25,y\n7.5,4,1.5,2.5,z\n".repeat(9));
     Dataset data = Datasets.open(file, Split.TRAIN);
-    RunDraft draft = new RunDraft().set("model.file=" + pipeline);
+    Overrides draft = new Overrides().set("model.file=" + pipeline);
     Dataset fitted = definition(draft, data).preprocess(data);
     float[] first = new float[4];
     fitted.copySample(0, first, 0);
@@ -120,7 +128,7 @@ class DataDefaultsTest {
     }
     Dataset data = Datasets.open(directory.resolve("photos"), Split.TRAIN);
     float[] first = new float[3 * 32 * 32];
-    definition(new RunDraft(), data).preprocess(data).copySample(0, first, 0);
+    definition(new Overrides(), data).preprocess(data).copySample(0, first, 0);
     assertThat(first).startsWith(1, -1);
   }
 

@@ -21,15 +21,14 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.training.Predictor;
+import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.CachedFile;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -48,7 +47,7 @@ class PretrainedTest {
 
   @TempDir private Path directory;
 
-  private RunDraft suited(RunDraft draft, int side, int classes) throws IOException {
+  private Plan suited(Overrides draft, int side, int classes) throws IOException {
     for (int c = 0; c < classes; c++) {
       BufferedImage grey = new BufferedImage(side, side, BufferedImage.TYPE_BYTE_GRAY);
       grey.setRGB(c, 0, -1);
@@ -56,14 +55,18 @@ class PretrainedTest {
       ImageIO.write(grey, "png", folder.resolve("a.png").toFile());
     }
     Dataset data = DataDefaults.shaped(Datasets.open(directory, Split.TRAIN), draft);
-    return DataDefaults.of(draft, data, data.spec());
+    return RunPlanner.plan(draft, Facts.of(Purpose.CHECK).with(new Facts.Data(data, data.spec())));
+  }
+
+  private static boolean hasNewHead(Plan plan) {
+    return plan.diagnostics().toString().contains("a new head");
   }
 
   /** Tests download nothing, so they need the makers' file in the cache. */
-  private static RunDraft mobileNet(int classes) {
+  private static Overrides mobileNet(int classes) {
     CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
     assumeTrue(makers.readCopy(makers.path()).isPresent());
-    return new RunDraft().set("model.file=" + makers.path()).set("model.classes=" + classes);
+    return new Overrides().set("model.file=" + makers.path()).set("model.classes=" + classes);
   }
 
   @ParameterizedTest
@@ -81,26 +84,26 @@ class PretrainedTest {
       """)
   void mobileNetIsTheDefaultForPhotos(int side, String setting, boolean isTaken)
       throws IOException {
-    assertThat(suited(new RunDraft().set(setting), side, 2).hasNewHead()).isEqualTo(isTaken);
+    assertThat(hasNewHead(suited(new Overrides().set(setting), side, 2))).isEqualTo(isTaken);
   }
 
   @Test
   void lenetGetsSmallPhotos() throws IOException {
-    RunDraft draft = suited(new RunDraft().set("model.network=lenet5"), 200, 2);
+    Plan plan = suited(new Overrides().set("model.network=lenet5"), 200, 2);
 
-    assertThat(draft.complete().getArchitecture().getInputShape()).containsExactly(1, 32, 32);
+    assertThat(plan.definition().getArchitecture().getInputShape()).containsExactly(1, 32, 32);
   }
 
   @Test
   void aFileWithOtherClassesGetsANewHead() throws IOException {
-    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, 3);
+    Plan plan = suited(new Overrides().set("model.file=" + RESNET), 64, 3);
 
-    TrainingRun run = draft.complete().build();
+    TrainingRun run = plan.definition();
 
     assertThat(run.getArchitecture().getClasses()).isEqualTo(3);
     assertThat(run.getData().getMeans()).isEqualTo(PixelScaling.IMAGENET.means());
-    assertThat(draft.weights(run).apply(1)).isNotEmpty();
-    assertThat(draft.aboutNetwork().orElseThrow()).contains("is replaced by a new head for 3");
+    assertThat(plan.weights(run).apply(1)).isNotEmpty();
+    assertThat(plan.diagnostics().toString()).contains("is replaced by a new head for 3");
   }
 
   @ParameterizedTest
@@ -119,12 +122,12 @@ class PretrainedTest {
     graph.getInputBuilder(0).setName("raw");
     Path file = Files.write(other.resolve("keras.onnx"), model.build().toByteArray());
 
-    RunDraft draft = suited(new RunDraft().set("model.file=" + file), 64, 3);
+    Plan plan = suited(new Overrides().set("model.file=" + file), 64, 3);
 
     float[] pixels = {1, 1, 1};
-    draft.data().scaling().apply(pixels, 0, 1);
+    LogData.read(plan.definition()).scaling().apply(pixels, 0, 1);
     assertThat(pixels[2]).isCloseTo(white, within(1e-3f));
-    assertThat(draft.aboutNetwork().orElseThrow()).contains("from 0 to " + white + "; data.means");
+    assertThat(plan.diagnostics().toString()).contains("from 0 to " + white + "; data.means");
   }
 
   @ParameterizedTest
@@ -134,11 +137,12 @@ class PretrainedTest {
     "pruning.policy=prunefl, must be surgeon or none"
   })
   void aNewHeadIsSolvedAndNotTrained(String setting, String sentence) throws IOException {
-    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, 3);
-    assertThat(draft.complete().getAlgorithm()).isEqualTo("solve");
-    assertThat(draft.aboutNetwork().orElseThrow()).contains("can cut the inputs of 0 of");
+    Plan plan = suited(new Overrides().set("model.file=" + RESNET), 64, 3);
+    assertThat(plan.definition().getAlgorithm()).isEqualTo("solve");
+    assertThat(plan.diagnostics().toString()).contains("can cut the inputs of 0 of");
 
-    assertThatThrownBy(draft.set(setting)::complete)
+    assertThatThrownBy(
+            () -> suited(new Overrides().set("model.file=" + RESNET).set(setting), 64, 3))
         .hasMessageContainingAll(sentence, "--model lenet5");
   }
 
@@ -146,7 +150,7 @@ class PretrainedTest {
   void gradientStepsNeverReachASolvedHead() throws IOException {
     RunDefinition first =
         RunDefinition.of(
-            suited(new RunDraft().set("model.file=" + RESNET), 64, 3).complete().build(), 0);
+            suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
     Path exported = directory.resolve("solved.onnx");
     OnnxFile.write(
         new TrainedModel(
@@ -162,13 +166,13 @@ class PretrainedTest {
             List.of()),
         "test",
         exported);
-    RunDraft ofFile = DataDefaults.ofModel(new RunDraft().set("model.file=" + exported));
+    Overrides ofFile = new Overrides().set("model.file=" + exported);
 
     assertThat(ofFile.complete().getAlgorithm()).isEqualTo("solve");
     assertThatThrownBy(ofFile.set("algorithm=fedavg")::complete).hasMessageContaining("would ruin");
-    assertThat(Continuation.settings(new RunDraft(), first, false).solves()).isTrue();
+    assertThat(Plans.define(new Overrides(), Plans.after(first)).getAlgorithm()).isEqualTo("solve");
     assertThatThrownBy(
-            () -> Continuation.settings(new RunDraft().set("algorithm=fedavg"), first, false))
+            () -> Plans.define(new Overrides().set("algorithm=fedavg"), Plans.after(first)))
         .hasMessageContaining("would ruin");
   }
 
@@ -176,42 +180,37 @@ class PretrainedTest {
   void aNewHeadGrowsInASeries() throws IOException {
     RunDefinition first =
         RunDefinition.of(
-            suited(new RunDraft().set("model.file=" + RESNET), 64, 3).complete().build(), 0);
-    EarlierRound from = new EarlierRound("first", 0, ByteBuffer.allocate(32));
+            suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
 
-    RunDraft next =
-        Continuation.network(
-            Continuation.settings(new RunDraft(), first, false),
-            first,
-            from,
-            Mask.full(first.layout()),
-            List.of("new"));
+    Plan next =
+        RunPlanner.plan(
+            new Overrides(), Plans.after(first, Mask.full(first.layout()), List.of("new")));
 
-    assertThat(next.hasNewHead()).isFalse();
-    assertThat(RunDefinition.architecture(next.complete().build()).classes()).isEqualTo(4);
+    assertThat(hasNewHead(next)).isFalse();
+    assertThat(RunDefinition.architecture(next.definition()).classes()).isEqualTo(4);
   }
 
   @Test
   void aFileWithTheseClassesKeepsHeadAndPixels() throws IOException {
     int classes = OnnxNetwork.read(RESNET).architecture().classes();
 
-    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, classes);
+    Plan plan = suited(new Overrides().set("model.file=" + RESNET), 64, classes);
 
-    assertThat(draft.hasNewHead()).isFalse();
-    assertThat(draft.complete().getData().getMeans()).containsOnly(0.0);
+    assertThat(hasNewHead(plan)).isFalse();
+    assertThat(plan.definition().getData().getMeans()).containsOnly(0.0);
   }
 
   @Test
   void aCheckNeedsNoWeights() throws IOException {
-    RunDraft draft = suited(new RunDraft().set("model.file=missing.tflite").onlyChecked(), 64, 2);
+    Plan plan = suited(new Overrides().set("model.file=missing.tflite"), 64, 2);
 
-    assertThat(draft.complete().getArchitecture().getInputShape()).containsExactly(3, 96, 96);
+    assertThat(plan.definition().getArchitecture().getInputShape()).containsExactly(3, 96, 96);
   }
 
   @Test
   void otherTensorFlowFilesAreRefused() throws IOException {
     Path other = Files.writeString(directory.resolve("other.tflite"), "TFL3");
-    RunDraft draft = new RunDraft().set("model.file=" + other).set("model.classes=2");
+    Overrides draft = new Overrides().set("model.file=" + other).set("model.classes=2");
 
     assertThatThrownBy(draft::complete)
         .isInstanceOf(UserError.class)
@@ -221,7 +220,8 @@ class PretrainedTest {
   /** The values are those of ONNX Runtime 1.24, from an independent conversion. */
   @Test
   void conversionGivesTheKnownFeatures() {
-    OnnxNetwork network = Pretrained.network(mobileNet(256));
+    OnnxNetwork network =
+        Pretrained.network(new RunDraft(mobileNet(256), Facts.of(Purpose.EXPERIMENT)));
     float[] parameters = network.parameters();
     ParameterLayout layout = network.stack().layout();
     ParameterTensor head = layout.prunable().getLast();

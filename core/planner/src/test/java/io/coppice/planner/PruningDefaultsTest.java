@@ -2,22 +2,27 @@ package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.model.ContinuedModel;
-import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.KeyPair;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,22 +34,22 @@ class PruningDefaultsTest {
   private static final String OWN = "model.file=../learning/src/test/resources/onnx/resnet8.onnx";
   private static final String WEIGHTS = "model.file=src/test/resources/gru.npz model.network=mlp";
 
-  private static RunDraft given(String settings) {
-    RunDraft draft = new RunDraft();
+  private static Overrides given(String settings) {
+    Overrides draft = new Overrides();
     Stream.of(settings.split(" ")).filter(setting -> !setting.isEmpty()).forEach(draft::set);
     return draft;
   }
 
-  private static RunDraft draft(String settings) {
-    RunDraft draft = given(settings).orElse("privacy", "true").set("agents.expected=3");
+  private static Overrides draft(String settings) {
+    Overrides draft = given("privacy=true " + settings).set("agents.expected=3");
     return draft.isPrivate() ? LocalPartners.join(draft, _ -> KEY) : draft;
   }
 
-  private static String explanation(RunDraft draft) {
+  private static String explanation(Overrides draft) {
     StringWriter out = new StringWriter();
-    TrainingDefaults.explain(
-        List.of(), draft, draft.complete().build(), new PrintWriter(out), new PrintWriter(out));
-    return out.toString();
+    Plan plan = RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT));
+    plan.explain(new PrintWriter(out));
+    return out.toString() + plan.diagnostics();
   }
 
   @ParameterizedTest
@@ -93,11 +98,14 @@ class PruningDefaultsTest {
   }
 
   @Test
-  void anOpenRunThatIsShortByDefaultCutsUnits() {
-    RunDraft draft =
-        draft(TABLE + "2 privacy=false").orElse("rounds", "50").orElse("pruning.initial", "false");
-    assertThat(draft.complete().getPruning().getPolicy()).isEqualTo("units");
-    assertThat(draft.set("rounds=50").complete().getPruning().getPolicy()).isEqualTo("prunefl");
+  void anOpenRunThatIsShortByDefaultCutsUnits(@TempDir Path directory) throws IOException {
+    Path file =
+        Files.writeString(directory.resolve("a.csv"), "size,label\n" + "1.5,a\n2.5,b\n".repeat(20));
+    Dataset table = Datasets.open(file, Split.TRAIN);
+    Facts facts = Plans.of(table, table.spec());
+    assertThat(Plans.define(given(""), facts).getPruning().getPolicy()).isEqualTo("units");
+    assertThat(Plans.define(given("rounds=50"), facts).getPruning().getPolicy())
+        .isEqualTo("prunefl");
   }
 
   /** 26 whole rounds, 24 at density 0.7, and importance worth four rounds make 46.8 of 50. */
@@ -150,8 +158,6 @@ class PruningDefaultsTest {
   }
 
   private static TrainingRun next(RunDefinition earlier, Mask mask, String settings) {
-    EarlierRound from = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
-    RunDraft draft = Continuation.settings(given(settings), earlier, false);
-    return Continuation.network(draft, earlier, from, mask, List.of()).complete().build();
+    return Plans.define(given(settings), Plans.after(earlier, mask, List.of()));
   }
 }

@@ -89,7 +89,7 @@ final class RandomFile {
             "false",
             "{}",
             "{samples: " + batch * between(1, 10) + ", max-rounds: 5, deadline: 1m}",
-            "{evaluate-every: 1, decide-every: 2, start-accuracy: 0, stable-tolerance: 0.5}"));
+            "{decide-every: 2}"));
   }
 
   private int between(int least, int most) {

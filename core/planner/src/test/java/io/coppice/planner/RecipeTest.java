@@ -6,12 +6,10 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.model.Mask;
-import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
-import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
@@ -29,25 +27,25 @@ class RecipeTest {
 
   private static final KeyPair KEY = Signatures.newKeyPair();
 
-  private static RunDraft given() {
-    return new RunDraft().set("privacy=true").set("agents.expected=3");
+  private static Overrides given() {
+    return new Overrides().set("privacy=true").set("agents.expected=3");
   }
 
-  private static RunDefinition define(RunDraft draft) {
+  private static RunDefinition define(Overrides draft) {
     return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
   }
 
-  private static void assertNoDeviation(RunDraft draft) {
-    RunDefinition run = define(draft);
+  private static void assertNoDeviation(Overrides draft) {
+    assertNoDeviation(define(draft));
+  }
+
+  private static void assertNoDeviation(RunDefinition run) {
     assertThat(Recipe.deviations(run)).isEmpty();
-    EarlierRound from = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
+
     for (List<String> added : List.of(List.<String>of(), List.of("new-class"))) {
       if (added.isEmpty() || run.dataSpec().target().isEmpty()) {
-        RunDraft next = Continuation.settings(given(), run, true);
-        assertThat(
-                Recipe.deviations(
-                    define(Continuation.network(next, run, from, Mask.full(run.layout()), added))))
-            .isEmpty();
+        TrainingRun next = Plans.define(given(), Plans.after(run, Mask.full(run.layout()), added));
+        assertThat(Recipe.deviations(RunDefinition.of(next, 0))).isEmpty();
       }
     }
   }
@@ -68,11 +66,12 @@ class RecipeTest {
             directory.resolve("t.csv"), Stream.concat(Stream.of("a,b,label"), rows).toList());
     Dataset data = Datasets.open(table, Split.TRAIN).labelled();
     for (int ofAgent : new int[] {50, 150, 999, 3000, 19_999, 1_000_000}) {
-      RunDraft draft = DataDefaults.of(given(), data, data.proposal().spec());
-      for (Choice choice : TrainingDefaults.of(draft, data, 3 * ofAgent, ofAgent)) {
-        draft = draft.orElse(choice.key(), choice.value());
-      }
-      assertNoDeviation(draft);
+      RunDraft draft =
+          new RunDraft(LocalPartners.join(given(), _ -> KEY), Plans.of(data, data.spec()));
+      DataDefaults.choose(draft);
+      TrainingDefaults.choose(draft, data, 3 * ofAgent, ofAgent);
+      PruningDefaults.choose(draft);
+      assertNoDeviation(RunDefinition.of(new DefinitionBuilder(draft).build(), 0));
     }
   }
 
@@ -86,7 +85,7 @@ class RecipeTest {
 
   @Test
   void theOperatorCannotWidenTheFirstLayerThroughTheData() {
-    RunDraft linear = given().set("model.network=mlp");
+    Overrides linear = given().set("model.network=mlp");
     assertNoDeviation(linear.set("model.input=[1,8,8]"));
     assertThat(
             Recipe.deviations(

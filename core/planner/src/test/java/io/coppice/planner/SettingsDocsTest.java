@@ -37,7 +37,7 @@ class SettingsDocsTest {
                     .formatted(
                         setting.key(),
                         setting.about(),
-                        setting.kind().words(),
+                        setting.type().words(),
                         setting.byDefault()))
         .collect(joining("", "| setting | what | values | default |\n|---|---|---|---|\n", ""));
   }

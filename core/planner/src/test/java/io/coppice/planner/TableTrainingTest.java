@@ -15,7 +15,6 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
-import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,15 +44,8 @@ class TableTrainingTest {
         Split.TRAIN);
   }
 
-  private static RunDefinition define(Dataset data, RunDraft given) {
-    RunDraft draft = DataDefaults.of(given, data, data.spec());
-    for (Choice choice : TrainingDefaults.of(new RunDraft(), data, data.size(), data.size())) {
-      draft =
-          TrainingDefaults.isOpen(choice, given)
-              ? draft.orElse(choice.key(), choice.value())
-              : draft;
-    }
-    return RunDefinition.of(draft.complete().build(), 0);
+  private static RunDefinition define(Dataset data, Overrides given) {
+    return RunDefinition.of(Plans.define(given, Plans.of(data, data.spec())), 0);
   }
 
   private static float[] train(RunDefinition run, Dataset data) {
@@ -93,7 +85,7 @@ class TableTrainingTest {
         i ->
             i % 2 == 0 ? random.nextInt(20, 200) + ",normal" : random.nextInt(300, 900) + ",attack";
     Dataset data = table(rows, i -> i < huge ? "400000000,attack" : row.apply(i));
-    RunDefinition run = define(data, new RunDraft());
+    RunDefinition run = define(data, new Overrides());
 
     assertThat(test(run, train(run, data), table(200, row)).accuracy()).isGreaterThan(0.95);
   }
@@ -105,7 +97,7 @@ class TableTrainingTest {
     Dataset other =
         table(rows, _ -> random.nextGaussian(200, 20) + "," + random.nextGaussian(5, 1));
     String columns = "data.columns=[{kind: number, name: x, mean: 20, deviation: 0.5}]";
-    RunDefinition run = define(first, isByHand ? new RunDraft().set(columns) : new RunDraft());
+    RunDefinition run = define(first, isByHand ? new Overrides().set(columns) : new Overrides());
 
     assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
     assertThat(run.preprocess(other).notes())
@@ -123,7 +115,7 @@ class TableTrainingTest {
             i ->
                 (i % 5 == 0 ? "smokes," : "never,")
                     + (i / 5 % 20 < (i % 5 == 0 ? 8 : 1) ? "ill" : "fine"));
-    RunDefinition run = define(data, new RunDraft().set("model.loss=" + loss));
+    RunDefinition run = define(data, new Overrides().set("model.loss=" + loss));
     float[] model = train(run, data);
 
     try (Predictor predictor =
@@ -150,7 +142,7 @@ class TableTrainingTest {
   @Test
   void weightDecayDoesNotEraseManyClasses() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
-    RunDefinition run = define(data, new RunDraft().set("rounds=60"));
+    RunDefinition run = define(data, new Overrides().set("rounds=60"));
 
     assertThat(test(run, train(run, data), data).accuracy()).isGreaterThan(0.9);
   }
@@ -159,7 +151,7 @@ class TableTrainingTest {
   @Test
   void aPartnerAloneLearnsManyClassesToo() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
-    RunDefinition run = define(data, new RunDraft());
+    RunDefinition run = define(data, new Overrides());
     Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
     float[] alone =
@@ -174,7 +166,7 @@ class TableTrainingTest {
   @Test
   void anotherNetworkGetsNeitherRampsNorDecay() throws IOException {
     RunDefinition run =
-        define(table(200, i -> i + ".5," + i % 2), new RunDraft().set("model.network=mlp"));
+        define(table(200, i -> i + ".5," + i % 2), new Overrides().set("model.network=mlp"));
 
     assertThat(run.dataSpec().inputs()).isEqualTo(2);
     assertThat(run.weightDecay(0)).isZero();
@@ -182,7 +174,7 @@ class TableTrainingTest {
 
   @Test
   void onlyWeightsDecayAndAtMostByATenth() throws IOException {
-    RunDraft draft = new RunDraft().set("model.network=logistic").set("training.weight-decay=1");
+    Overrides draft = new Overrides().set("model.network=logistic").set("training.weight-decay=1");
     RunDefinition run = define(table(20, i -> i + ".5," + i % 2), draft);
     LocalUpdate none = new LocalUpdate(new float[6], 0, 1);
 

@@ -10,7 +10,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
@@ -70,7 +70,7 @@ class RunDefinitionTest {
   @Test
   void definitionsSayHowImagesAreScaled() {
     TrainingRun own =
-        new RunDraft()
+        new Overrides()
             .set("model.input=[3, 32, 32]")
             .complete()
             .setCreatedAt(Instant.EPOCH)

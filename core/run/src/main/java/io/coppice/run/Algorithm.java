@@ -33,7 +33,7 @@ public interface Algorithm {
   Disclosure disclosure();
 
   /** Defaults that replace the usual ones. */
-  default List<Choice> defaults() {
+  default List<Choice<?>> defaults() {
     return List.of();
   }
 

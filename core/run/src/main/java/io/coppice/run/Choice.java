@@ -1,8 +1,21 @@
 package io.coppice.run;
 
+import io.coppice.schemas.TrainingRun;
+
 /**
- * A setting that follows from the data, or from the algorithm.
+ * A value that follows from the data, the partners or the algorithm.
  *
  * @param reason in a few words
  */
-public record Choice(String key, String value, String reason) {}
+public record Choice<T>(Setting<T> setting, T value, String reason) {
+
+  /** Whether a definition has this value. */
+  public boolean isIn(TrainingRun run) {
+    return setting.is(run, value);
+  }
+
+  /** The value as a user would write it. */
+  public String text() {
+    return setting.type().writer().apply(value);
+  }
+}

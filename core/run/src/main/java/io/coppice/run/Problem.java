@@ -5,4 +5,4 @@ package io.coppice.run;
  *
  * @param sentence what is wrong, and what would be right
  */
-public record Problem(String key, String sentence) {}
+public record Problem(Setting<?> setting, String sentence) {}

@@ -6,8 +6,8 @@ public interface Problems {
   /**
    * Notes a {@link Problem} unless a condition holds.
    *
-   * @param key the setting to change
+   * @param setting the one to change
    * @param sentence a format: what is wrong, and what would be right
    */
-  void expect(boolean holds, String key, String sentence, Object... arguments);
+  void expect(boolean holds, Setting<?> setting, String sentence, Object... arguments);
 }

@@ -12,7 +12,7 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.EventLog;
@@ -38,7 +38,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /** What {@code run start --from} adds: the earlier run, its model, and a test of that model. */
@@ -150,11 +149,8 @@ final class NextRun {
     return stem + number;
   }
 
-  /** A copy of a draft that continues. Prints what the old model is worth on the newest data. */
-  RunDraft draft(RunDraft draft, boolean inCoalition, Optional<Path> data, PrintWriter out) {
-    if (draft.text("model.file").isPresent()) {
-      throw UserError.badInput("--from and model.file both give the network: leave one out.");
-    }
+  /** What the planner needs to continue. Prints what the old model is worth on the newest data. */
+  Facts.Previous facts(Optional<Path> data, PrintWriter out) {
     Assessment assessment = Assessment.of(previous);
     if (assessment.isWarning()) {
       out.println(assessment.diagnostic().orElseThrow().about("Run " + previous.run().id()));
@@ -163,14 +159,11 @@ final class NextRun {
     List<String> found =
         data.map(path -> UserError.reading("--data", () -> test(path, out))).orElse(List.of());
 
-    return explained(
-        () ->
-            Continuation.network(
-                Continuation.settings(draft, previous.run(), inCoalition),
-                earlier,
-                link,
-                trained.mask(),
-                found));
+    return facts(found);
+  }
+
+  private Facts.Previous facts(List<String> classes) {
+    return new Facts.Previous(previous.run(), earlier, link, trained.mask(), classes);
   }
 
   /** Returns the classes that the model does not know. Their samples count as mistakes. */
@@ -223,23 +216,19 @@ final class NextRun {
     }
   }
 
-  /** Names the initial weights in a definition, and returns them like {@link RunDraft#weights}. */
+  /**
+   * Names the initial weights in a definition, and returns them like {@link
+   * io.coppice.planner.Plan#weights}.
+   */
   IntFunction<List<CheckpointShard>> addWeights(TrainingRun run) {
-    float[] weights = explained(() -> ContinuedModel.parameters(earlier, trained, run));
+    float[] weights;
+    try {
+      weights = ContinuedModel.parameters(earlier, trained, run);
+    } catch (IllegalArgumentException e) {
+      throw facts(List.of()).misfit(e);
+    }
     run.setModel(
         ContinuedModel.toLog(earlier, link, run.getArchitecture().getClasses(), _ -> weights));
     return partitions -> InitialModel.toLog(RunDefinition.of(run, 0), weights, partitions);
-  }
-
-  private <T> T explained(Supplier<T> step) {
-    try {
-      return step.get();
-    } catch (IllegalArgumentException e) {
-      throw UserError.badInput(
-          e,
-          "The model of run %s does not fit (%s): start without --from.",
-          earlier.id(),
-          e.getMessage());
-    }
   }
 }

@@ -5,26 +5,26 @@ import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.statistics.NoisyHistograms;
-import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.planner.DataDefaults;
+import io.coppice.planner.Facts;
+import io.coppice.planner.NoiseChoice;
 import io.coppice.planner.NoiseDefaults;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
 import io.coppice.planner.Recipe;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
-import io.coppice.planner.TrainingDefaults;
 import io.coppice.relay.Coalition;
-import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
@@ -39,22 +39,18 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalDouble;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.IntFunction;
 
 /**
- * Completes a draft from the coalition, the data and an earlier run, and defines it in the log. An
- * instance starts one run, in the calling thread.
+ * Gathers the facts for the planner from the coalition, the data and an earlier run, and defines
+ * the planned run in the log. An instance starts one run, in the calling thread.
  */
 public final class RunStarter {
 
@@ -86,17 +82,11 @@ public final class RunStarter {
   private final PrintWriter out;
   private final PrintWriter details;
 
-  /** What the operator should know. It waits until the draft has no mistakes. */
-  private final List<Diagnostic> notes = new ArrayList<>();
+  /** A plan with statistics repeats the diagnostics of the plan before them. */
+  private final Set<Diagnostic> told = new HashSet<>();
 
-  /** Settings that follow from the data. */
-  private List<Choice> choices = List.of();
-
-  /** Null until the partners are known. */
-  private NoiseChoice noise;
-
-  /** Whether the operator has set epsilon, and so accepts a model that the noise may drown. */
-  private boolean isEpsilonGiven;
+  /** Null until the run is started. */
+  private Facts facts;
 
   /**
    * @param sizing of topics that do not exist yet
@@ -118,78 +108,87 @@ public final class RunStarter {
   }
 
   /**
-   * Defines the run, which is private unless the draft says otherwise. For a new model of a table,
-   * this first waits for the agents' statistics.
+   * Defines the run, which is private unless the operator says otherwise. For a new model of a
+   * table, this first waits for the agents' statistics.
    *
    * @return the run in the log; empty after a dry run
    * @throws UserError if settings or data are wrong, the id is taken, or the log does not answer
    */
-  public Optional<RunDefinition> start(RunDraft given) throws IOException, InterruptedException {
-    RunDraft draft = given.orElse("privacy", "true");
-    isEpsilonGiven = draft.hasDifferentialPrivacy();
-    if (options.ifAbsent() && draft.runId().isEmpty()) {
+  public Optional<RunDefinition> start(Overrides given) throws IOException, InterruptedException {
+    given.check();
+    if (options.ifAbsent() && given.runId().isEmpty()) {
       throw UserError.badInput(
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
     }
     if (coalition.isPresent() && !options.dryRun() && !coalition.get().partners().all().isEmpty()) {
-      CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
+      Roster.stranded(coalition.get(), cluster.open()).forEach(out::println);
     }
     return options.from().isPresent()
-        ? startNext(draft, new NextRun(cluster.open(), options.from().get(), draft.runId()))
-        : startFirst(draft);
+        ? startNext(given, new NextRun(cluster.open(), options.from().get(), given.runId()))
+        : startFirst(given);
   }
 
-  private Optional<RunDefinition> startFirst(RunDraft given)
+  private Optional<RunDefinition> startFirst(Overrides given)
       throws IOException, InterruptedException {
-    RunDraft draft =
-        withPartners(withNoise(given, Optional.empty(), options.data()), Optional.empty());
-    String id = draft.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID));
-    Optional<Path> data = options.data();
-    draft = data.isPresent() ? suit(draft, id, data.get()) : DataDefaults.ofModel(draft);
-    TrainingRun run = complete(draft, id);
-    var weights = draft.weights(run);
-    fitAndExplain(draft, run);
-    return publish(run, weights, data, List.of());
+    String id = given.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID));
+    facts = gather(given, options.typed());
+    List<Diagnostic> aboutData = new ArrayList<>();
+    options.data().ifPresent(path -> facts = facts.with(read(path, given, aboutData)));
+    Plan plan = RunPlanner.plan(given, facts); // finds mistakes before anybody is asked
+    tellAboutData(aboutData);
+    tell(plan);
+    if (plan.statistics().isPresent() && options.dryRun()) {
+      out.printf(
+          "A real start derives the preprocessing from %s of all agents.%n",
+          RunDefinition.hasDifferentialPrivacy(plan.definition())
+              ? "noisy histograms"
+              : "statistics");
+    } else if (plan.statistics().isPresent()) {
+      facts = facts.with(ask(plan.statistics().get(), id));
+      plan = RunPlanner.plan(given, facts);
+      tell(plan);
+    }
+    plan.explain(details);
+    TrainingRun run = plan.named(id);
+    return publish(run, plan.weights(run), options.data(), List.of());
   }
 
-  Optional<RunDefinition> startNext(RunDraft given, NextRun next)
+  Optional<RunDefinition> startNext(Overrides given, NextRun next)
       throws IOException, InterruptedException {
     Optional<Path> data =
         options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
-    RunDraft chosen = withNoise(given, Optional.of(next.previous()), data);
-    RunDraft draft =
-        withPartners(
-            next.draft(chosen, coalition.isPresent(), data, out), Optional.of(next.previous()));
+    facts =
+        gather(
+                given,
+                next.previous().hasDifferentialPrivacy() ? fromFreshWeights(data) : options.typed())
+            .with(next.facts(data, out));
+    Plan plan = RunPlanner.plan(given, facts);
     Set<String> lost = lostIds();
-    TrainingRun run = complete(draft, draft.runId().orElseGet(() -> next.id(lost, notes::add)));
+    TrainingRun run = plan.named(given.runId().orElseGet(() -> next.id(lost, out::println)));
     var weights = next.addWeights(run);
-    fitAndExplain(draft, run);
+    tell(plan);
+    plan.explain(details);
     return publish(run, weights, data, next.runs());
   }
 
-  /** Follows what the partners require. */
-  private RunDraft withNoise(RunDraft draft, Optional<RunDefinition> previous, Optional<Path> data)
+  private Facts gather(Overrides given, List<String> withoutNoise)
       throws IOException, InterruptedException {
-    Map<String, NoiseTerms> terms = new TreeMap<>();
-    List<String> joined = coalition.map(CoalitionDefaults::joined).orElse(List.of());
-    for (String partner : joined) {
-      coalition.get().partners().terms(partner).ifPresent(own -> terms.put(partner, own));
+    Facts known =
+        Facts.of(
+            Purpose.OPERATOR, new Facts.Request(options.people(), options.typed(), withoutNoise));
+    if (coalition.isEmpty()) {
+      return known;
     }
-    if (options.ifAbsent() && !terms.isEmpty() && cluster.open().find(draft.runId()).isPresent()) {
-      terms.replaceAll( // it is paid already
-          (_, own) -> new NoiseTerms(own.need(), own.limit(), 0, own.isPerPerson()));
+    Facts.Members members = Roster.members(coalition.get());
+    if (options.ifAbsent()
+        && !members.terms().isEmpty()
+        && cluster.open().find(given.runId()).isPresent()) {
+      // The run is paid already.
+      members
+          .terms()
+          .replaceAll((_, own) -> new NoiseTerms(own.need(), own.limit(), 0, own.isPerPerson()));
     }
-    OptionalDouble inherited =
-        previous.filter(RunDefinition::hasDifferentialPrivacy).stream()
-            .mapToDouble(run -> NoiseDefaults.totalEpsilon(run.definition()))
-            .findAny();
-    noise =
-        new NoiseChoice(
-            terms,
-            CoalitionDefaults.keepers(draft, joined, previous).size(),
-            options.typed(),
-            inherited.isPresent() ? fromFreshWeights(data) : options.typed());
-    return noise.applyTo(draft, options.people(), inherited, notes::add);
+    return known.with(members);
   }
 
   /** The typed command without {@code --from}. */
@@ -206,12 +205,6 @@ public final class RunStarter {
     return words;
   }
 
-  private RunDraft withPartners(RunDraft draft, Optional<RunDefinition> previous) {
-    return coalition
-        .map(hosted -> CoalitionDefaults.of(draft, hosted, previous, notes::add))
-        .orElse(draft);
-  }
-
   /** Ids that partners refuse, because they saw these runs before the log was rolled back. */
   private Set<String> lostIds() throws IOException {
     Set<String> lost = new HashSet<>();
@@ -221,17 +214,8 @@ public final class RunStarter {
     return lost;
   }
 
-  private static TrainingRun complete(RunDraft draft, String id) {
-    return draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
-  }
-
-  private void fitAndExplain(RunDraft draft, TrainingRun run) {
-    if (coalition.isPresent()) {
-      CoalitionDefaults.fitDeadline(draft, run);
-    }
-    draft.aboutNetwork().map(Diagnostic::info).ifPresent(notes::add);
-    notes.forEach(out::println);
-    TrainingDefaults.explain(choices, draft, run, out, details);
+  private void tell(Plan plan) {
+    plan.diagnostics().stream().filter(told::add).forEach(out::println);
   }
 
   private Optional<RunDefinition> publish(
@@ -271,7 +255,7 @@ public final class RunStarter {
     Optional<Path> known = coalition.testData(previous.id());
     Optional<Path> data = known.filter(Files::exists);
     if (data.isEmpty() && previous.isComputable()) {
-      notes.add(
+      out.println(
           Diagnostic.warning(
               "no-test-data",
               known.map(path -> "The test data " + path + " are gone. ").orElse("")
@@ -280,133 +264,41 @@ public final class RunStarter {
     return data;
   }
 
-  /** Adds settings that follow from the operator's own data, and from statistics of all agents. */
-  private RunDraft suit(RunDraft draft, String id, Path data)
-      throws IOException, InterruptedException {
+  private static Facts.Data read(Path path, Overrides given, List<Diagnostic> notes) {
     Dataset found =
         UserError.reading(
-            "--data", () -> Datasets.open(data, Split.TRAIN, DataDefaults.label(draft)).labelled());
-    Dataset own = DataDefaults.shaped(found, draft);
+            "--data", () -> Datasets.open(path, Split.TRAIN, DataDefaults.label(given)).labelled());
+    Dataset own = DataDefaults.shaped(found, given);
     Proposal proposal = UserError.reading("--data", own::proposal);
-    RunDraft alone = suit(draft, own, proposal.spec(), own.size(), own.size());
     DataDefaults.checkCanPublish("--data", own);
-    tellAboutData(own.notes());
-    tellAboutData(proposal.notes());
-    Optional<DataSpec> question = NoiseDefaults.question(draft, own, proposal.spec(), notes::add);
-    if (question.isPresent()) {
-      return suitWithNoise(draft, alone, id, own, question.get());
-    }
-    Optional<StatisticsQuery> query =
-        DataDefaults.statistics(draft, own, proposal.spec(), notes::add);
-    if (query.isEmpty() || options.dryRun()) {
-      query.ifPresent(
-          _ ->
-              notes.add(
-                  Diagnostic.info(
-                      "A real start derives the preprocessing from statistics of all agents.")));
-      return alone;
-    }
-    // This also finds mistakes before anybody is asked.
-    int agents = alone.complete().getParticipation().getExpectedAgents();
-    TrainingRun.Builder wanted = draft.statistics(query.get()).complete();
-    StatisticsRun statistics = statisticsRun();
+    notes.addAll(own.notes());
+    notes.addAll(proposal.notes());
+    return new Facts.Data(own, proposal.spec());
+  }
+
+  /** Runs the statistics before the training run with an id, and waits for them. */
+  private Facts.Sums ask(TrainingRun wanted, String id) throws IOException, InterruptedException {
+    cluster.createTopics(sizing);
+    StatisticsRun statistics = new StatisticsRun(EventLog.of(cluster.config()), out);
     try {
-      TableStatistics all = statistics.before(id, wanted, lostIds());
-      Proposal common = all.proposal();
-      tellAboutData(common.notes());
-      List<String> added = new ArrayList<>(proposal.spec().ignored());
-      added.removeAll(common.spec().ignored());
-      if (!added.isEmpty()) {
-        notes.add(
-            Diagnostic.info(
-                "These columns are used after all, because other agents have values in them: "
-                    + Figures.list(added, 10)
-                    + "."));
+      if (RunDefinition.hasDifferentialPrivacy(wanted)) {
+        NoisyHistograms.Result found =
+            statistics.histogramsBefore(id, TrainingRun.newBuilder(wanted), lostIds());
+        tellAboutData(found.proposal().notes());
+        return new Facts.Sums.Noisy(found);
       }
+      TableStatistics found = statistics.before(id, TrainingRun.newBuilder(wanted), lostIds());
+      tellAboutData(found.proposal().notes());
       details.printf(
           "To see the statistics: %s statistics %s%s%n", Shell.coppice(), id, cluster.given());
-      // The statistics count rows, and a window has several.
-      int samples = Math.clamp(all.label().filled() / own.width(), agents, Integer.MAX_VALUE);
-      return suit(draft, own, common.spec(), samples, samples / agents);
+      return new Facts.Sums.Exact(found);
     } catch (UserError | DataFormatException e) {
-      notes.add(
-          Diagnostic.warning(
-              "no-statistics", e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS));
-      return alone;
+      return new Facts.Sums.Failed(e.getMessage());
     }
-  }
-
-  /** Prints the notes so far, because statistics may take long. */
-  private StatisticsRun statisticsRun() throws InterruptedException {
-    cluster.createTopics(sizing);
-    notes.forEach(out::println);
-    notes.clear();
-    return new StatisticsRun(EventLog.of(cluster.config()), out);
-  }
-
-  /**
-   * @param alone the draft as the operator's table suits it
-   */
-  private RunDraft suitWithNoise(
-      RunDraft draft, RunDraft alone, String id, Dataset own, DataSpec question)
-      throws IOException, InterruptedException {
-    alone.complete(); // finds mistakes before any budget is spent
-    if (options.dryRun()) {
-      notes.add(
-          Diagnostic.info(
-              "A real start derives the preprocessing from noisy histograms of all agents."));
-      return NoiseDefaults.afterHistograms(alone);
-    }
-    TrainingRun.Builder wanted = NoiseDefaults.histograms(draft, question).complete();
-    StatisticsRun statistics = statisticsRun();
-    NoisyHistograms.Result found;
-    try {
-      found = statistics.histogramsBefore(id, wanted, lostIds());
-    } catch (UserError e) { // some agents may have paid for the histograms all the same
-      notes.add(
-          Diagnostic.warning(
-              "no-statistics", e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS));
-      return NoiseDefaults.afterHistograms(alone);
-    }
-    tellAboutData(found.proposal().notes());
-    choices = NoiseDefaults.counted(choices, draft, found);
-    RunDraft training =
-        NoiseDefaults.afterHistograms(
-            withChoices(DataDefaults.of(draft, own, found.proposal().spec())));
-    double epsilon = NoiseDefaults.totalEpsilon(complete(training, id));
-    int keepers = wanted.getPrivacy().getKeepers().size(); // a run's file may name its own partners
-    noise = new NoiseChoice(noise.partners(), keepers, noise.command(), noise.withoutNoise());
-    if (isEpsilonGiven || options.people().isPresent()) {
-      noise.warnOfPeople(found.people(), epsilon, notes::add);
-    } else {
-      noise
-          .after(GaussianAccountant.muSquared(wanted.getPrivacy().getEpsilon()))
-          .checkPeople(found.people(), epsilon);
-    }
-    return training;
-  }
-
-  private RunDraft suit(RunDraft draft, Dataset own, DataSpec proposed, int samples, int ofAgent) {
-    RunDraft suited = DataDefaults.of(draft, own, proposed);
-    if (TrainingDefaults.exist(own, samples)) {
-      choices =
-          TrainingDefaults.of(suited, own, samples, ofAgent).stream()
-              .filter(choice -> TrainingDefaults.isOpen(choice, draft))
-              .toList();
-    }
-    return withChoices(suited);
   }
 
   private void tellAboutData(List<Diagnostic> sentences) {
     sentences.forEach(note -> (note.isWarning() ? out : details).println(note));
-  }
-
-  private RunDraft withChoices(RunDraft draft) {
-    RunDraft suited = draft;
-    for (Choice choice : choices) {
-      suited = suited.orElse(choice.key(), choice.value());
-    }
-    return suited;
   }
 
   private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
@@ -418,7 +310,7 @@ public final class RunStarter {
       details.println(
           "With three partners, each round waits for all, because a sum of two would show each the other's update.");
     }
-    out.println(noise.allowance(NoiseDefaults.totalEpsilon(run.definition())));
+    out.println(NoiseChoice.allowance(facts, NoiseDefaults.totalEpsilon(run.definition())));
   }
 
   private void tellOfNoNoise(RunDefinition run) {

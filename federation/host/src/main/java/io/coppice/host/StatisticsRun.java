@@ -10,7 +10,11 @@ import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.planner.DataDefaults;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -22,6 +26,7 @@ import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -47,11 +52,12 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
    * @throws UserError if the data are no table, or too few partners have joined
    */
   public static TrainingRun.Builder definition(
-      RunDraft given,
+      Overrides given,
       Path data,
       Optional<String> label,
       Optional<Coalition> coalition,
-      Consumer<Diagnostic> notes) {
+      Consumer<Diagnostic> notes)
+      throws IOException {
     Optional<String> chosen = label.or(() -> DataDefaults.label(given));
     Dataset own =
         UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());
@@ -59,11 +65,14 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
       throw UserError.badInput("--data: %s is not a table; statistics need named columns.", data);
     }
     StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
-    return coalition
-        .map(hosted -> CoalitionDefaults.of(given, hosted, Optional.empty(), notes))
-        .orElse(given)
-        .statistics(query)
-        .complete();
+    Facts facts = Facts.of(Purpose.OPERATOR);
+    Plan plan =
+        RunPlanner.statistics(
+            given,
+            coalition.isPresent() ? facts.with(Roster.members(coalition.get())) : facts,
+            query);
+    plan.diagnostics().forEach(notes);
+    return TrainingRun.newBuilder(plan.definition());
   }
 
   /**

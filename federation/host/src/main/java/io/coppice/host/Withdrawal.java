@@ -46,12 +46,12 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
   public boolean continueRuns(EventLog log, List<String> leavers)
       throws IOException, InterruptedException {
     List<RunDefinition> all = log.runs();
-    if (CoalitionDefaults.joined(coalition).size() < Settings.MIN_PARTNERS) {
+    if (Roster.joined(coalition).size() < Settings.MIN_PARTNERS) {
       return false;
     }
     List<RunDefinition> left =
         all.stream()
-            .filter(run -> !Collections.disjoint(CoalitionDefaults.gone(coalition, run), leavers))
+            .filter(run -> !Collections.disjoint(Roster.gone(coalition, run), leavers))
             .toList();
     boolean hasFound = false;
     for (RunView view : RunView.of(log, left)) {
@@ -59,7 +59,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
       boolean isInterrupted =
           view.earlyEnd().filter(end -> end.getReason().equals(REASON)).isPresent()
               && all.stream().noneMatch(other -> other.lineage(all).indexOf(run.id()) > 0);
-      List<String> gone = CoalitionDefaults.gone(coalition, run);
+      List<String> gone = Roster.gone(coalition, run);
       if ((view.finished().isEmpty() || isInterrupted) && RunStatus.survivesWithdrawal(view)) {
         hasFound = true;
         try (RunView live = new RunView(log, run)) {

@@ -22,7 +22,10 @@ import io.coppice.learning.statistics.Distribution;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.page.web.PageAccess;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
@@ -107,10 +110,12 @@ class PageTest {
             List.of("ill", "well"),
             List.of(new Feature.Number("age", 0, 1, OptionalDouble.empty())));
     TrainingRun.Builder definition =
-        new RunDraft()
-            .set("agents.expected=4")
-            .statistics(new StatisticsQuery(asked))
-            .complete()
+        TrainingRun.newBuilder(
+                RunPlanner.statistics(
+                        new Overrides().set("agents.expected=4"),
+                        Facts.of(Purpose.EXPERIMENT),
+                        new StatisticsQuery(asked))
+                    .definition())
             .setRunId("study")
             .setCreatedAt(Instant.now())
             .setSignatures(SignatureRule.OPTIONAL);

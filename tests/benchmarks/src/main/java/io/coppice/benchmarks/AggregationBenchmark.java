@@ -5,7 +5,7 @@ import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateShape;
@@ -129,7 +129,7 @@ public class AggregationBenchmark {
   /** Defines a dense run whose rounds wait for all agents, and publishes its mask. */
   static RunDefinition define(EventLog log, int agents, String... settings)
       throws InterruptedException {
-    RunDraft draft = new RunDraft().set("agents.deadline=1h").set("pruning.policy=none");
+    Overrides draft = new Overrides().set("agents.deadline=1h").set("pruning.policy=none");
     draft.set("agents.expected=" + agents).set("agents.quorum=" + agents);
     List.of(settings).forEach(draft::set);
     RunDefinition run =

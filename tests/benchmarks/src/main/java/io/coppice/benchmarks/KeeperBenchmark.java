@@ -2,7 +2,7 @@ package io.coppice.benchmarks;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateShape;
 import io.coppice.run.log.UpdateRecords;
@@ -60,7 +60,7 @@ public class KeeperBenchmark {
     run =
         RunDefinition.of(
             LocalPartners.join(
-                    new RunDraft()
+                    new Overrides()
                         .set("privacy=true")
                         .set("model.network=lenet5")
                         .set("agents.expected=" + AGENTS),

@@ -9,6 +9,7 @@ import io.coppice.run.LogData;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,7 +68,7 @@ public final class ColumnMeans extends SumAlgorithm {
     List<Feature> columns = run.dataSpec().columns();
     problems.expect(
         !columns.isEmpty() && columns.stream().allMatch(column -> column.inputs() == 1),
-        "data.columns",
+        DataSettings.COLUMNS,
         "Algorithm column-means needs data.columns with plain numbers only.");
   }
 

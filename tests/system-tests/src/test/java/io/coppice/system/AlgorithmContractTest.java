@@ -14,8 +14,12 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.solve.Gratings;
+import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ClientWork;
@@ -189,15 +193,15 @@ class AlgorithmContractTest {
         .contains("```java\n" + source.substring(source.indexOf("/**")) + "```");
   }
 
-  private static RunDraft draft(String algorithm, Kind kind) {
-    RunDraft draft =
-        new RunDraft()
+  private static Overrides draft(String algorithm, Kind kind) {
+    Overrides draft =
+        new Overrides()
             .set("algorithm=" + algorithm)
             .set(kind.setting)
             .set("agents.expected=3")
             .set("agents.quorum=3")
             .set("agents.deadline=1h");
-    if (draft.solves()) {
+    if (Algorithm.find(algorithm).orElseThrow().solvesHead()) {
       return draft.set("model.file=" + pretrained);
     }
     draft
@@ -212,14 +216,17 @@ class AlgorithmContractTest {
     return draft;
   }
 
+  private static Plan plan(String algorithm, Kind kind) {
+    return RunPlanner.plan(
+        draft(algorithm, kind),
+        Facts.of(Purpose.EXPERIMENT)
+            .with(
+                LocalPartners.of(
+                    3, name -> AGENTS.contains(name) ? cluster.keys(name) : PARTNERS.key(name))));
+  }
+
   private static TrainingRun.Builder definition(String algorithm, Kind kind) {
-    RunDraft draft = draft(algorithm, kind);
-    TrainingRun.Builder run =
-        (draft.isPrivate()
-                ? LocalPartners.join(
-                    draft, name -> AGENTS.contains(name) ? cluster.keys(name) : PARTNERS.key(name))
-                : draft)
-            .complete();
+    TrainingRun.Builder run = TrainingRun.newBuilder(plan(algorithm, kind).definition());
     return run.setShardValues(Math.ceilDiv(RunDefinition.of(run.build(), 0).layout().size(), 5));
   }
 
@@ -230,7 +237,7 @@ class AlgorithmContractTest {
             .setRunId(algorithm + "-" + name)
             .setCreatedAt(Instant.now())
             .build();
-    return cluster.kafka().define(run, draft(algorithm, kind).weights(run));
+    return cluster.kafka().define(run, plan(algorithm, kind).weights(run));
   }
 
   private static AgentRunner start(RunDefinition run, String agent) {

@@ -9,13 +9,17 @@ import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.onnx.OnnxNetwork;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.view.TrainedModels;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
@@ -51,9 +55,9 @@ class ImportedNetworkTest {
     original = cluster.evidence(trained.run());
   }
 
-  private static RunDraft draft(Path file) {
-    return new RunDraft()
-        .option("--model", "model.file", file.toString())
+  private static Overrides draft(Path file) {
+    return new Overrides()
+        .option("--model", Settings.FILE, file.toString())
         .set("data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]")
         .set("rounds=3")
         .set("agents.expected=2")
@@ -65,9 +69,14 @@ class ImportedNetworkTest {
         .set("shard-values=1000");
   }
 
-  private static RunLog run(String id, RunDraft draft) throws Exception {
+  private static RunLog run(String id, Overrides draft) throws Exception {
     TrainingRun definition = draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
-    RunDefinition run = cluster.kafka().define(definition, draft.weights(definition));
+    RunDefinition run =
+        cluster
+            .kafka()
+            .define(
+                definition,
+                RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT)).weights(definition));
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
     return cluster.finish(run);

@@ -15,7 +15,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -76,7 +76,7 @@ class OwnDataTest {
   }
 
   private static TrainingRun definition() {
-    return new RunDraft()
+    return new Overrides()
         .set("data.classes=" + CLASSES)
         .set(
             "data.columns=[{kind: number, name: age, mean: 40, deviation: 20},"

@@ -142,10 +142,15 @@ public final class KeysCommand {
     }
     Files.createDirectories(directory);
     Files.write(
-        directory.resolve("partners.txt"), LocalPartners.partners(LocalPartners.NAMES, keys::get));
+        directory.resolve("partners.txt"),
+        LocalPartners.NAMES.stream()
+            .map(name -> TrustedKeysFile.line(name, keys.get(name).getPublic()))
+            .toList());
     Files.write(
         directory.resolve("trusted-keys.txt"),
-        LocalPartners.trusted(ids, LocalPartners.NAMES, keys::get));
+        LocalPartners.of(ids, LocalPartners.NAMES, keys::get).agents().stream()
+            .map(TrustedKeysFile::line)
+            .toList());
     out().printf("%s has the keys of three partners with %d agents.%n", directory, agents);
   }
 

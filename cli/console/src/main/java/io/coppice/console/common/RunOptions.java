@@ -1,7 +1,8 @@
 package io.coppice.console.common;
 
-import io.coppice.planner.RunDraft;
-import io.coppice.run.settings.Setting;
+import io.coppice.planner.Overrides;
+import io.coppice.run.Setting;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import java.nio.file.Path;
 import java.util.List;
@@ -23,29 +24,28 @@ public final class RunOptions implements IModelTransformer {
   private static final String PRIVACY = "--privacy";
 
   /** Settings with an option of their own. */
-  private static final Map<String, String> SHORT =
+  private static final Map<String, Setting<?>> SHORT =
       new TreeMap<>(
           Map.ofEntries(
-              Map.entry("--agents", "agents.expected"),
-              Map.entry("--batch", "training.batch"),
-              Map.entry("--density", "pruning.density"),
+              Map.entry("--agents", Settings.AGENTS),
+              Map.entry("--batch", Settings.BATCH),
+              Map.entry("--density", Settings.DENSITY),
               Map.entry("--epsilon", Settings.EPSILON),
-              Map.entry("--label", "data.label"),
-              Map.entry("--learning-rate", "training.learning-rate"),
-              Map.entry("--local-steps", "training.local-steps"),
-              Map.entry("--max-density", "pruning.max-density"),
-              Map.entry("--model", "model.network"),
-              Map.entry("--participants", "agents.participants"),
-              Map.entry("--pruning", "pruning.policy"),
-              Map.entry("--rounds", "rounds"),
-              Map.entry("--seed", "seed")));
+              Map.entry("--label", DataSettings.LABEL),
+              Map.entry("--learning-rate", Settings.LEARNING_RATE),
+              Map.entry("--local-steps", Settings.LOCAL_STEPS),
+              Map.entry("--max-density", Settings.MAX_DENSITY),
+              Map.entry("--model", Settings.NETWORK),
+              Map.entry("--participants", Settings.PARTICIPANTS),
+              Map.entry("--pruning", Settings.POLICY),
+              Map.entry("--rounds", Settings.ROUNDS),
+              Map.entry("--seed", Settings.SEED)));
 
   /** Adds the options to a command. */
   @Override
   public CommandSpec transform(CommandSpec command) {
     SHORT.forEach(
-        (option, key) -> {
-          Setting setting = Settings.find(key).orElseThrow();
+        (option, setting) -> {
           command.addOption(
               OptionSpec.builder(option)
                   .paramLabel("VALUE")
@@ -78,25 +78,26 @@ public final class RunOptions implements IModelTransformer {
                 .build());
   }
 
-  /** The definition from a command's options. */
-  public static RunDraft draft(CommandSpec command) {
+  /** The settings in a command's options. */
+  public static Overrides overrides(CommandSpec command) {
     ParseResult given = command.commandLine().getParseResult();
-    RunDraft draft = new RunDraft();
+    Overrides overrides = new Overrides();
     if (given.hasMatchedOption(FILE)) {
-      draft.file(given.matchedOptionValue(FILE, Path.of("")));
+      overrides.file(given.matchedOptionValue(FILE, Path.of("")));
     }
-    given.matchedOptionValue(SET, List.<String>of()).forEach(draft::set);
+    given.matchedOptionValue(SET, List.<String>of()).forEach(overrides::set);
     if (given.hasMatchedOption(PRIVACY)) {
-      draft.option(PRIVACY, "privacy", given.matchedOptionValue(PRIVACY, true).toString());
+      overrides.option(
+          PRIVACY, Settings.PRIVACY, given.matchedOptionValue(PRIVACY, true).toString());
     }
     SHORT.forEach(
-        (option, key) -> {
+        (option, setting) -> {
           if (given.hasMatchedOption(option)) {
             String text = given.matchedOptionValue(option, "");
             boolean isFile = option.equals("--model") && text.matches(".*\\.(onnx|npz|tflite)");
-            draft.option(option, isFile ? "model.file" : key, text);
+            overrides.option(option, isFile ? Settings.FILE : setting, text);
           }
         });
-    return draft;
+    return overrides;
   }
 }

@@ -4,12 +4,14 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -59,7 +61,7 @@ public final class DataCommand {
 
     private RunDefinition run() {
       TrainingRun run =
-          new RunDraft().file(file).onlyChecked().complete().setCreatedAt(Instant.EPOCH).build();
+          RunPlanner.plan(new Overrides().file(file), Facts.of(Purpose.CHECK)).definition();
       return RunDefinition.of(run, 0);
     }
   }

@@ -22,10 +22,12 @@ import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.planner.DataDefaults;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.planner.TrainingDefaults;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.run.settings.Settings;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -55,14 +57,14 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
     DataSpec spec = data.spec();
-    RunDraft draft = new RunDraft().onlyChecked();
-    boolean arePhotos = DataDefaults.takesMobileNet(data, draft);
+    Overrides given = new Overrides();
+    boolean arePhotos = DataDefaults.takesMobileNet(data, given);
     boolean needsMlp = !arePhotos && data.height() > 1 && !TrainingDefaults.fitsLenet(data);
     if (needsMlp) {
-      draft.set("model.network=mlp");
+      given.option("--model", Settings.NETWORK, "mlp");
     }
-    label.ifPresent(column -> draft.option("--label", "data.label", column));
-    Stream<Diagnostic> notes = LocalData.rehearse(path, parts, draft).stream();
+    label.ifPresent(column -> given.option("--label", DataSettings.LABEL, column));
+    Stream<Diagnostic> notes = LocalData.rehearse(path, parts, given).stream();
     out.printf(
         "%s: %s samples for training and %s for tests%s%n",
         path,
@@ -285,7 +287,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
         .forEach(err::println);
     err.flush();
     Map<String, Object> definition = new LinkedHashMap<>();
-    if (DataDefaults.takesMobileNet(data, new RunDraft())) {
+    if (DataDefaults.takesMobileNet(data, new Overrides())) {
       definition.put("model", Map.of("network", MobileNet.NAME));
       spec = spec.unscaled();
     } else if (data.areResizable()) {

@@ -5,8 +5,8 @@ import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.ContentDigest;
@@ -49,7 +49,7 @@ final class RunShowCommand extends Subcommand {
             ? "It has no differential privacy, so readers of the log may rebuild rows or images."
             : String.join(System.lineSeparator(), promise));
     TextTable settings = new TextTable(3, "setting", "value", "");
-    for (Setting setting : Settings.ALL) {
+    for (Setting<?> setting : Settings.ALL) {
       setting
           .text(definition)
           .ifPresent(text -> settings.row(setting.key(), text, setting.about()));

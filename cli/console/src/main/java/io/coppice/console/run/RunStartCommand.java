@@ -4,7 +4,7 @@ import io.coppice.common.Shell;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunStarter;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -56,9 +56,9 @@ final class RunStartCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     out.holdWarnings();
-    RunDraft draft = RunOptions.draft(spec);
+    Overrides overrides = RunOptions.overrides(spec);
     if (runId != null) {
-      draft.option("--run", "run", runId);
+      overrides.runId(runId);
     }
     UserError.checkAtLeast("--people", people, 1);
     var options =
@@ -71,7 +71,7 @@ final class RunStartCommand extends Subcommand {
             spec.root().commandLine().getParseResult().originalArgs());
     Optional<RunDefinition> run =
         new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out, details())
-            .start(draft);
+            .start(overrides);
     if (run.isPresent()) {
       show(EventLog.of(cluster.config()), run.get());
     }

@@ -8,7 +8,7 @@ import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.StatisticsRun;
 import io.coppice.learning.statistics.TableStatistics;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -18,6 +18,7 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
@@ -77,11 +78,10 @@ public final class StatisticsCommand extends Subcommand {
     }
   }
 
-  private TrainingRun.Builder definition() {
+  private TrainingRun.Builder definition() throws IOException {
     String id = runId == null ? LocalDateTime.now(ZoneId.systemDefault()).format(NEW_ID) : runId;
     LogKeys.checkGivenName("RUN", id);
-    RunDraft given =
-        (file == null ? new RunDraft() : new RunDraft().file(file)).orElse("privacy", "true");
+    Overrides given = file == null ? new Overrides() : new Overrides().file(file);
     return StatisticsRun.definition(
             given, data, Optional.ofNullable(label), Coalition.find(directory), out::println)
         .setRunId(id);

@@ -1,17 +1,22 @@
 package io.coppice.experiments.compare;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Shell;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
@@ -47,14 +52,14 @@ public final class Comparison {
    * What is compared.
    *
    * @param policies names
-   * @param draft what all runs have in common
+   * @param given what all runs have in common
    * @param data what the agents train on
    * @param out directory of figures and log
    * @param accuracies to reach; empty for one that all runs have reached
    */
   public record Options(
       List<String> policies,
-      RunDraft draft,
+      Overrides given,
       LocalData.Options data,
       Path out,
       List<Double> accuracies) {}
@@ -84,13 +89,20 @@ public final class Comparison {
    */
   public void run() throws InterruptedException {
     checkOptions();
-    data = new LocalData(options.data, options.draft);
+    data =
+        new LocalData(
+            options.data,
+            options.given.withPolicy(
+                options.policies.stream()
+                    .filter(policy -> !needsSource(policy))
+                    .findFirst()
+                    .orElseThrow()),
+            Purpose.COMPARISON);
     // Also checks runs that will take over something from another one, which is not there yet.
     List<TrainingRun> runs =
-        options.policies.stream()
-            .map(policy -> complete(policy, UNKNOWN, Optional.empty()).build())
-            .toList();
+        options.policies.stream().map(policy -> plan(policy, UNKNOWN).definition()).toList();
     runs.forEach(data::share);
+    data.plan().diagnostics().stream().filter(Diagnostic::isWarning).forEach(out::println);
     data.prepare("--out", options.out, openLogFile);
     DiskSpace.warning("--out", options.out, runs).ifPresent(out::println);
     say("Comparing %s", String.join(", ", options.policies));
@@ -126,34 +138,17 @@ public final class Comparison {
     out.printf(line + "%n", values);
   }
 
-  /**
-   * @param keys directory for the keys of a private run; empty to check the options
-   */
-  private TrainingRun.Builder complete(
-      String policy, Inheritance.Source source, Optional<Path> keys) {
-    return Federation.withPartners(draft(policy), keys)
-        .complete(needsSource(policy) ? Optional.of(source) : Optional.empty());
-  }
-
-  /**
-   * As in the papers, agents train five steps of the same size, unless the data need more, and the
-   * server adds the mean of their updates.
-   */
-  private RunDraft draft(String policy) {
-    if (options.draft.hasDifferentialPrivacy()) {
-      return data.suit(options.draft.withPolicy(policy));
-    }
-    return data.suit(options.draft.withPolicy(policy).orElse("training.local-steps", "5"))
-        .orElse("evaluation.patience", "0") // all policies get the same rounds
-        .orElse("training.learning-rate-decay", "1")
-        .orElse("training.server-optimiser", "plain");
+  private Plan plan(String policy, Inheritance.Source source) {
+    return RunPlanner.plan(
+        options.given.withPolicy(policy),
+        needsSource(policy) ? data.facts().with(source) : data.facts());
   }
 
   /** Whether a policy takes over something from the finished prunefl run. */
   private boolean needsSource(String policy) {
     return switch (MaskPolicy.named(policy).inherits()) {
       case NOTHING -> false;
-      case DENSITY -> options.draft.text("pruning.density").isEmpty();
+      case DENSITY -> !options.given.has(Settings.DENSITY);
       case MASK, MASK_NEW_WEIGHTS -> true;
     };
   }
@@ -182,7 +177,7 @@ public final class Comparison {
             "--accuracies has " + accuracy + "; they must be above 0 and at most 1.");
       }
     }
-    if (options.draft.text("cost").filter(cost -> cost.startsWith("measured")).isPresent()) {
+    if (options.given.get(Settings.COST).filter(cost -> cost.startsWith("measured")).isPresent()) {
       throw UserError.badInput(
           "cost is measured; a comparison needs the same cost model for all runs, paper or"
               + " file:PATH.");
@@ -191,11 +186,9 @@ public final class Comparison {
 
   private void train(String policy, Federation federation) throws InterruptedException {
     EventLog log = federation.log();
-    TrainingRun.Builder run =
-        complete(policy, needsSource(policy) ? source(log) : UNKNOWN, Optional.of(options.out));
-    RunDefinition defined =
-        federation.define(
-            data.suit(options.draft), run.setRunId(runId(policy)), "The log holds", "--out");
+    Plan plan = plan(policy, needsSource(policy) ? source(log) : UNKNOWN);
+    TrainingRun run = plan.named(runId(policy));
+    RunDefinition defined = federation.define(run, plan.weights(run), "The log holds", "--out");
     try (RunView view = new RunView(log, defined).readHistory()) {
       List<AgentData> shares = data.share(defined.definition());
       if (!view.isComplete()) {

@@ -17,12 +17,13 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
 import io.coppice.planner.SettingsText;
-import io.coppice.planner.TrainingDefaults;
 import io.coppice.run.AgentData;
+import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.EventLog;
@@ -43,6 +44,7 @@ import java.io.PrintWriter;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.IntSummaryStatistics;
@@ -63,7 +65,8 @@ import java.util.function.Consumer;
  * @param openLogFile called with the file for log lines, once the directory has been checked
  */
 public record Demo(
-    RunDraft given,
+    Overrides given,
+    Purpose purpose,
     LocalData.Options dataOptions,
     Path directory,
     int port,
@@ -82,7 +85,7 @@ public record Demo(
    *     on the way
    */
   public void run() throws InterruptedException {
-    LocalData data = new LocalData(dataOptions, given);
+    LocalData data = new LocalData(dataOptions, given, purpose);
     List<AgentData> shares = prepare(data);
     Interruptible.run(
         () -> train(data, shares),
@@ -91,21 +94,21 @@ public record Demo(
 
   /** Finds mistakes before a broker starts, and returns the data of each agent. */
   private List<AgentData> prepare(LocalData data) {
-    RunDraft draft = data.suit(given);
-    TrainingRun.Builder run = Federation.withPartners(draft, Optional.empty()).complete();
-    List<AgentData> shares = data.share(run.build());
+    Plan plan = data.plan();
+    TrainingRun run = plan.definition();
+    List<AgentData> shares = data.share(run);
     report.ifPresent(ReportFile::checkWritable);
     Federation.checkPort(port);
     data.prepare("--dir", directory, openLogFile);
-    DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(out::println);
-    data.notes(run.build()).forEach(this::tellAboutData);
+    DiskSpace.warning("--dir", directory, List.of(run)).ifPresent(out::println);
+    data.notes(plan).forEach(this::tellAboutData);
     if (run.getTraining().getWeights() == UpdateWeights.EQUAL
-        && !draft.isPrivate()
-        && !draft.solves()) {
+        && !given.isPrivate()
+        && !Algorithm.of(run).solvesHead()) {
       warnOfFewSamples(shares, run.getTraining().getBatchSize());
     }
-    if (!data.needsHistograms()) {
-      TrainingDefaults.explain(data.choices(), draft, run.build(), out, details);
+    if (plan.statistics().isEmpty()) {
+      plan.explain(details);
     }
     return shares;
   }
@@ -148,20 +151,21 @@ public record Demo(
             .map(RunDefinition::id)
             .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
-    Optional<RunDraft> statistics = data.statistics(given);
+    Optional<TrainingRun> statistics = data.statistics();
     if (existing.isEmpty() && statistics.isPresent()) {
       count(statistics.get(), id, data, shares, federation);
     }
-    if (data.needsHistograms()) {
+    Plan plan = data.plan();
+    if (plan.statistics().isPresent()) {
+      List<Diagnostic> told = data.notes(plan);
       takeHistograms(log, data);
+      plan = data.plan();
+      data.notes(plan).stream().filter(note -> !told.contains(note)).forEach(this::tellAboutData);
+      plan.explain(details);
     }
-    RunDraft draft = data.suit(given);
-    TrainingRun.Builder run =
-        Federation.withPartners(draft, Optional.of(directory)).complete().setRunId(id);
-    if (data.needsHistograms()) {
-      TrainingDefaults.explain(data.choices(), draft, run.build(), out, details);
-    }
-    RunDefinition defined = federation.define(draft, run, directory + " holds", "--dir");
+    TrainingRun run = plan.named(id);
+    RunDefinition defined =
+        federation.define(run, plan.weights(run), directory + " holds", "--dir");
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
     SettingsText.summary(defined).forEach(out::println);
     describePrivacy(defined, data, shares);
@@ -234,7 +238,8 @@ public record Demo(
     say("%nTraining again without noise, for comparison ...");
     Demo plain =
         new Demo(
-            given.set(Settings.EPSILON + "=none").orElse("privacy", "true"),
+            given.with(Settings.EPSILON, null).with(Settings.PRIVACY, true),
+            purpose,
             dataOptions,
             directory.resolve("without-noise"),
             0,
@@ -243,7 +248,7 @@ public record Demo(
             new PrintWriter(Writer.nullWriter()),
             _ -> {});
     try {
-      LocalData data = new LocalData(dataOptions, plain.given);
+      LocalData data = new LocalData(dataOptions, plain.given, purpose);
       Outcome outcome = plain.train(data, plain.prepare(data));
       say("  with noise:     %s", noisy);
       outcome.verdict().ifPresent(verdict -> say("  without noise:  %s", verdict));
@@ -258,7 +263,7 @@ public record Demo(
    * Runs the statistics as a coalition does, so that the log proves the columns of the training.
    */
   private void count(
-      RunDraft draft,
+      TrainingRun wanted,
       String training,
       LocalData data,
       List<AgentData> shares,
@@ -267,9 +272,13 @@ public record Demo(
     EventLog log = federation.log();
     String id =
         log.find(Optional.empty()).map(RunDefinition::id).orElse(Statistics.idBefore(training));
-    TrainingRun.Builder wanted = Federation.withPartners(draft, Optional.of(directory)).complete();
+
     RunDefinition run =
-        federation.define(draft, wanted.setRunId(id), directory + " holds", "--dir");
+        federation.define(
+            TrainingRun.newBuilder(wanted).setRunId(id).setCreatedAt(Instant.now()).build(),
+            _ -> List.of(),
+            directory + " holds",
+            "--dir");
     say("Collecting statistics from the agents ...");
     try (RunView view = new RunView(log, run)) {
       federation.train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
@@ -280,9 +289,7 @@ public record Demo(
   private void takeHistograms(EventLog log, LocalData data) throws InterruptedException {
     for (RunDefinition run : log.runs()) {
       if (run.countsRawValues() && run.hasDifferentialPrivacy()) {
-        NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
-        found.proposal().notes().forEach(this::tellAboutData);
-        data.take(found, given);
+        data.take(VerifiedStatistics.histograms(log, run));
       }
     }
   }

@@ -22,7 +22,6 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.WarmUp;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
 import io.coppice.planner.SettingsText;
 import io.coppice.pruning.PruningService.TestData;
 import io.coppice.run.AgentData;
@@ -32,8 +31,8 @@ import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.RejectReason;
-import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -42,13 +41,12 @@ import java.io.PrintWriter;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.KeyPair;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import org.apache.kafka.common.utils.Utils;
 
 /**
@@ -118,18 +116,18 @@ public final class Federation implements AutoCloseable {
   /**
    * The run that the log holds under the id of a wanted one; defined if there is none.
    *
-   * @param draft what the wanted one was made from
+   * @param weights its initial ones, for a number of partitions
    * @param place what the message about another run begins with
    * @param option that names the directory of the log
    * @throws UserError if the log's run has other settings
    */
   public RunDefinition define(
-      RunDraft draft, TrainingRun.Builder wanted, String place, String option)
+      TrainingRun run, IntFunction<List<CheckpointShard>> weights, String place, String option)
       throws InterruptedException {
-    TrainingRun run = wanted.setCreatedAt(Instant.now()).build();
+
     Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
     if (existing.isEmpty()) {
-      return log.define(run, draft.weights(run));
+      return log.define(run, weights);
     }
     Failures.throwIf(
         SettingsText.difference(existing.get().definition(), run),
@@ -138,24 +136,6 @@ public final class Federation implements AutoCloseable {
                 "%s run %s with %s: give the same options as then, or another %s.",
                 place, run.getRunId(), setting, option));
     return existing.get();
-  }
-
-  /**
-   * A private run with partners and agents of its own. In an open run nothing changes.
-   *
-   * @param directory keeps their keys; empty to check the draft with keys that are forgotten
-   */
-  public static RunDraft withPartners(RunDraft draft, Optional<Path> directory) {
-    if (!draft.isPrivate()) {
-      return draft;
-    }
-    Map<String, KeyPair> temporary = new HashMap<>();
-    return LocalPartners.join(
-        draft,
-        name ->
-            directory
-                .map(kept -> key(kept, name).pair())
-                .orElseGet(() -> temporary.computeIfAbsent(name, n -> Signatures.newKeyPair())));
   }
 
   /** Starts the keepers with the first private run. They also serve those that follow. */
@@ -231,7 +211,7 @@ public final class Federation implements AutoCloseable {
   }
 
   /** The key of an agent or partner lies beside the log, so a resumed run knows them again. */
-  private static AgentKey key(Path directory, String name) {
+  static AgentKey key(Path directory, String name) {
     Path file = created(directory.resolve("keys")).resolve(name + ".pem");
     return UserError.reading(() -> AgentKey.in(file));
   }

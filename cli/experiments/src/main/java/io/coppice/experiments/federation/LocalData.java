@@ -18,22 +18,32 @@ import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.planner.DataDefaults;
-import io.coppice.planner.NoiseDefaults;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Facts;
+import io.coppice.planner.LocalPartners;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
+import io.coppice.planner.Simulation;
 import io.coppice.planner.TrainingDefaults;
 import io.coppice.run.AgentData;
-import io.coppice.run.Choice;
+import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyPair;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -41,6 +51,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -68,109 +79,123 @@ public final class LocalData {
   private final Options options;
   private final String partition;
   private final Partitioner partitioner;
-  private final Sites sites;
+  private final Simulation simulation;
+  private final Overrides given;
   private final Dataset train;
   private final Dataset test;
   private final boolean isHeldOut;
   private final DeviceLink link;
-  private Proposal proposal;
-
-  /** What the agents are asked before training; empty if the proposal is from all rows. */
-  private Optional<StatisticsQuery> query = Optional.empty();
-
-  /** The same with noise. The proposal is from the operator's rows until the answer is there. */
-  private Optional<DataSpec> question = Optional.empty();
 
   private final List<Diagnostic> notes;
 
-  /** Settings that follow from the data, unless somebody gives them. */
-  private List<Choice> choices;
+  private Facts facts;
+
+  /** The result of the statistics of all agents, once it is known. */
+  private Optional<Facts.Sums> sums = Optional.empty();
 
   /**
    * Reads the data.
    *
-   * @param draft may name the column with the classes
+   * @param given may name the column with the classes
    * @throws UserError naming the option that is wrong
    */
-  public LocalData(Options options, RunDraft draft) {
+  public LocalData(Options options, Overrides given, Purpose purpose) {
     this(
         options,
-        draft,
+        given,
+        purpose,
         () ->
             Datasets.parts(
                 options.path(),
-                DataDefaults.label(draft),
+                DataDefaults.label(given),
                 data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
-    DataDefaults.statistics(draft, train, proposal.spec(), notes::add)
-        .ifPresent(asked -> ask(asked, suit(draft)));
-    if (NoiseDefaults.question(draft, train, proposal.spec(), notes::add).isPresent()) {
-      Dataset own = operatorRows(draft);
-      DataSpec all = proposal.spec();
-      DataSpec known = UserError.reading("--data", own::spec).with(all.classes(), all.shares());
-      proposal = new Proposal(known, List.of());
-      question = NoiseDefaults.question(draft, own, proposal.spec(), _ -> {});
+    Plan first = plan();
+    if (first.statistics().isPresent() && given.hasDifferentialPrivacy()) {
+      Dataset own = operatorRows();
+      DataSpec all = facts.data().orElseThrow().proposed();
+      facts =
+          facts.with(
+              new Facts.Data(
+                  own, UserError.reading("--data", own::spec).with(all.classes(), all.shares())));
       notes.add(
           Diagnostic.info(
               "As in a coalition, only %,d rows%s stand for the operator's table.",
               own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
+    } else if (first.statistics().isPresent()) {
+      sums = Optional.of(sumAhead(first.statistics().get()));
+    } else if (given.isPrivate()) {
+      // Without statistics, an operator knows only the size of its own data.
+      facts =
+          facts.with(
+              new Facts.Data(
+                  largest(split(first.definition())), facts.data().orElseThrow().proposed()));
     }
   }
 
-  private Dataset operatorRows(RunDraft draft) {
+  private Dataset operatorRows() {
     Dataset site =
         trainBySite().values().stream()
             .filter(one -> one.size() >= DisclosureLimits.MIN_SAMPLES)
             .max(Comparator.comparing(Dataset::size))
             .orElse(train);
     List<Integer> rows = IntStream.range(0, site.size()).boxed().collect(Collectors.toList());
-    Collections.shuffle(rows, new Random(draft.text("seed").orElse("").hashCode()));
+    Collections.shuffle(
+        rows, new Random(given.get(Settings.SEED).map(String::valueOf).orElse("").hashCode()));
     return site.subset(rows.stream().limit(OPERATOR_ROWS).mapToInt(row -> row).sorted().toArray());
   }
 
-  /** Whether knots and network are known only after {@link #take}. */
-  public boolean needsHistograms() {
-    return question.isPresent();
-  }
-
-  /**
-   * Takes the result of noisy {@link #statistics}, which nobody can compute ahead.
-   *
-   * @param given the draft that these data were read for
-   */
-  public void take(NoisyHistograms.Result found, RunDraft given) {
-    proposal = found.proposal();
-    choices = NoiseDefaults.counted(choices, given, found);
+  /** Takes the result of noisy {@link #statistics}, which nobody can compute ahead. */
+  public void take(NoisyHistograms.Result found) {
+    sums = Optional.of(new Facts.Sums.Noisy(found));
+    notes.addAll(found.proposal().notes());
   }
 
   /** Computes the result of the statistics ahead, so that mistakes show before a broker starts. */
-  private void ask(StatisticsQuery asked, RunDraft draft) {
-    TrainingRun.Builder run = draft.statistics(asked).open().complete();
-    int agents = run.getParticipation().getExpectedAgents();
-    int[][] shares =
-        UserError.reading("--partition", () -> partitioner.split(train, agents, run.getSeed()));
+  private Facts.Sums sumAhead(TrainingRun asked) {
     try {
-      proposal =
-          asked.ask(Stream.of(shares).map(train::subset).toList(), draft.isPrivate()).proposal();
-      notes.addAll(proposal.notes());
-      query = Optional.of(asked);
+      TableStatistics found =
+          new StatisticsQuery(LogData.read(asked)).ask(split(asked), given.isPrivate());
+      notes.addAll(found.proposal().notes());
+      return new Facts.Sums.Exact(found);
     } catch (DataFormatException e) {
-      notes.add(Diagnostic.info(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS));
+      return new Facts.Sums.Failed(e.getMessage());
+    }
+  }
+
+  /** In a private run, each share of the data belongs to a partner with one agent. */
+  private void join(Function<String, KeyPair> keys) {
+    if (given.isPrivate()) {
+      Map<String, KeyPair> known = new HashMap<>();
+      facts =
+          facts.with(
+              LocalPartners.of(
+                  Math.max(Settings.MIN_PARTNERS, simulation.shares(given)),
+                  name -> known.computeIfAbsent(name, keys)));
     }
   }
 
   /**
-   * The run of statistics that gives the columns when a draft is {@linkplain #suit suited}, if any.
+   * The training data of each agent. If a private run needs more agents, the largest share is
+   * halved.
    */
-  public Optional<RunDraft> statistics(RunDraft given) {
-    RunDraft suited = withDefaults(given);
-    return query
-        .map(suited::statistics)
-        .or(() -> question.map(asked -> NoiseDefaults.histograms(suited, asked)))
-        .map(
-            draft ->
-                draft.set(
-                    "agents.quorum="
-                        + draft.open().complete().getParticipation().getExpectedAgents()));
+  private List<Dataset> split(TrainingRun run) {
+    List<Dataset> shares =
+        new ArrayList<>(split(partitioner, train, simulation.shares(given), run));
+    while (shares.size() < run.getParticipation().getExpectedAgents()) {
+      Dataset largest = largest(shares);
+      shares.remove(largest);
+      shares.addAll(split(Partitioners.parse("iid"), largest, 2, run));
+    }
+    return shares;
+  }
+
+  private static List<Dataset> split(Partitioner how, Dataset data, int count, TrainingRun run) {
+    int[][] shares = UserError.reading("--partition", () -> how.split(data, count, run.getSeed()));
+    return Stream.of(shares).map(data::subset).toList();
+  }
+
+  private static Dataset largest(List<Dataset> shares) {
+    return Collections.max(shares, Comparator.comparing(Dataset::size));
   }
 
   /**
@@ -179,19 +204,26 @@ public final class LocalData {
    * @return what the demo would say about the data
    * @throws UserError if the demo would stop
    */
-  public static List<Diagnostic> rehearse(Path path, Datasets.Parts parts, RunDraft draft) {
+  public static List<Diagnostic> rehearse(Path path, Datasets.Parts parts, Overrides given) {
     LocalData data =
-        new LocalData(new Options(path, 1, Optional.empty(), Optional.empty()), draft, () -> parts);
-    TrainingRun run = data.suit(draft).complete().build();
-    data.share(run);
-    return data.notes(run);
+        new LocalData(
+            new Options(path, 1, Optional.empty(), Optional.empty()),
+            given,
+            Purpose.CHECK,
+            () -> parts);
+    Plan plan = data.plan();
+    data.share(plan.definition());
+    return data.notes(plan);
   }
 
-  private LocalData(Options options, RunDraft draft, Supplier<Datasets.Parts> reader) {
-    if (!draft.trainsNetwork()) {
+  private LocalData(
+      Options options, Overrides given, Purpose purpose, Supplier<Datasets.Parts> reader) {
+    given.check();
+    this.given = given;
+    if (!given.trainsNetwork()) {
       throw UserError.badInput(
           "algorithm is %s, which trains no network; leave it out, and read a table's statistics afterwards with 'coppice statistics --dir'.",
-          draft.algorithm().orElseThrow());
+          given.get(Settings.ALGORITHM).orElseThrow());
     }
     this.options = options;
     UserError.checkAtLeast("--test-every", options.testEvery(), 1);
@@ -204,13 +236,13 @@ public final class LocalData {
             .map(speed -> UserError.reading("--link", () -> DeviceLink.limited(speed)))
             .orElse(DeviceLink.LOCAL);
     Datasets.Parts parts = UserError.reading("--data", reader::get);
-    Dataset found = DataDefaults.shaped(parts.train(), draft);
+    Dataset found = DataDefaults.shaped(parts.train(), given);
     Dataset all = parts.test();
     this.isHeldOut = parts.isHeldOut();
     this.test =
         all.subset(
             IntStream.iterate(0, i -> i < all.size(), i -> i + options.testEvery()).toArray());
-    boolean hasDefaults = TrainingDefaults.exist(found, samples(parts));
+
     // Few groups cannot be shared unevenly, and numbers have no classes to share.
     int groups = found.groups().length;
     boolean isEven =
@@ -219,7 +251,7 @@ public final class LocalData {
             || 2 * groups <= found.size();
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     Partitioner named = UserError.reading("--partition", () -> Partitioners.parse(partition));
-    boolean needsMinimum = draft.isPrivate() && !draft.hasDifferentialPrivacy();
+    boolean needsMinimum = given.isPrivate() && !given.hasDifferentialPrivacy();
     int least = DisclosureLimits.MIN_SAMPLES;
     Partitioner enough = needsMinimum ? named.withAtLeast(least) : named;
     this.partitioner =
@@ -227,20 +259,20 @@ public final class LocalData {
             ? UserError.reading("--partition", () -> enough.joiningSites(found, least))
             : enough;
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));
-    this.sites = new Sites(UserError.reading("--partition", () -> partitioner.sites(train)));
-    this.proposal = UserError.reading("--data", train::proposal);
-    this.choices =
-        Stream.concat(
-                hasDefaults ? choices(parts, draft).stream() : sites.agents().stream(),
-                sites.weights(draft).stream())
-            .filter(choice -> TrainingDefaults.isOpen(choice, draft))
-            .toList();
+    this.simulation =
+        new Simulation(
+            samples(parts),
+            train.groups().length,
+            UserError.reading("--partition", () -> partitioner.sites(train)));
+    Proposal proposal = UserError.reading("--data", train::proposal);
+    this.facts = Facts.of(purpose).with(simulation).with(new Facts.Data(train, proposal.spec()));
+    join(_ -> Signatures.newKeyPair());
 
     this.notes =
         Stream.concat(parts.notes().stream(), proposal.notes().stream())
             .collect(Collectors.toCollection(ArrayList::new));
     if (needsMinimum && found.grouping().hasCrops()) {
-      sites.samples().keySet().stream()
+      simulation.sites().keySet().stream()
           .filter(name -> name.contains(Partitioners.JOINED))
           .map(
               name ->
@@ -249,43 +281,24 @@ public final class LocalData {
           .map(Diagnostic::info)
           .forEach(notes::add);
     }
-    suit(draft).aboutNetwork().map(Diagnostic::info).ifPresent(notes::add);
   }
 
   private static int samples(Datasets.Parts parts) {
     return parts.train().size() + (parts.isHeldOut() ? parts.test().size() : 0);
   }
 
-  private List<Choice> choices(Datasets.Parts parts, RunDraft draft) {
-    int rows = samples(parts);
-    Choice agents =
-        sites.agents().orElseGet(() -> TrainingDefaults.agents(rows, train.groups().length));
-    String expected = draft.text(agents.key()).orElse(agents.value());
-    int count = expected.matches("[1-9]\\d{0,8}") ? Integer.parseInt(expected) : 1;
-    return Stream.concat(
-            Stream.of(agents),
-            TrainingDefaults.of(
-                DataDefaults.of(draft, train, proposal.spec()), train, rows, train.size() / count)
-                .stream())
-        .toList();
-  }
-
   /** What a person should know about the data in a run, in sentences. */
-  public List<Diagnostic> notes(TrainingRun run) {
+  public List<Diagnostic> notes(Plan plan) {
+    TrainingRun run = plan.definition();
     // A small held-out part differs by chance, which is no reason to doubt its units.
     Stream<Diagnostic> fitted =
         isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).preprocess(test).notes().stream();
     return Notes.ordered(
         Stream.concat(
-            Stream.concat(notes.stream(), sites.notes(run).stream()),
+            Stream.concat(notes.stream(), plan.diagnostics().stream()),
             fitted
                 .filter(note -> !test.notes().contains(note))
                 .map(note -> note.about("Test data"))));
-  }
-
-  /** Settings that nobody gave and that follow from the data. */
-  public List<Choice> choices() {
-    return choices;
   }
 
   /** What noise protects as one record, in a sentence. */
@@ -295,7 +308,7 @@ public final class LocalData {
 
   /** The training data of each site that is an agent, by name; none without {@code by:COLUMN}. */
   public Map<String, Dataset> trainBySite() {
-    return sites.agents().isEmpty() ? Map.of() : bySite(train);
+    return simulation.hasSites() ? bySite(train) : Map.of();
   }
 
   /** The test data likewise; none if they lack the column. */
@@ -321,18 +334,23 @@ public final class LocalData {
     return link;
   }
 
-  /** A draft whose defaults suit the data. */
-  public RunDraft suit(RunDraft draft) {
-    RunDraft suited = withDefaults(draft);
-    return needsHistograms() ? NoiseDefaults.afterHistograms(suited) : suited;
+  /** What the planner needs to know about these data and agents. */
+  public Facts facts() {
+    return sums.map(facts::with).orElse(facts);
   }
 
-  private RunDraft withDefaults(RunDraft draft) {
-    RunDraft suited = DataDefaults.of(draft, train, proposal.spec());
-    for (Choice choice : choices) {
-      suited = suited.orElse(choice.key(), choice.value());
-    }
-    return suited;
+  /** The plan for the settings that the data were read for. */
+  public Plan plan() {
+    return RunPlanner.plan(given, facts());
+  }
+
+  /**
+   * The run that gives the columns, even if its result was computed ahead; none if it would fail.
+   */
+  public Optional<TrainingRun> statistics() {
+    return sums.orElse(null) instanceof Facts.Sums.Failed
+        ? Optional.empty()
+        : RunPlanner.plan(given, facts).statistics();
   }
 
   /**
@@ -361,12 +379,10 @@ public final class LocalData {
         partitioner instanceof PartitionFile file && file.initialPruningIndices().length > 0
             ? Optional.of(train.subset(file.initialPruningIndices()))
             : Optional.empty();
-    List<AgentData> agents = new ArrayList<>();
-    int expected = run.getParticipation().getExpectedAgents();
-    for (int[] share :
-        UserError.reading("--partition", () -> partitioner.split(train, expected, run.getSeed()))) {
-      agents.add(new AgentData(train.subset(share), Optional.empty(), initialPruning));
-    }
+    List<AgentData> agents =
+        split(run).stream()
+            .map(own -> new AgentData(own, Optional.empty(), initialPruning))
+            .toList();
     if (definition.hasDifferentialPrivacy()) {
       checkRecords(definition, agents);
     } else if (definition.isPrivate()) {
@@ -396,10 +412,14 @@ public final class LocalData {
             .min()
             .orElseThrow();
     if (fewest < DisclosureLimits.MIN_SAMPLES) {
+      List<String> small = simulation.sitesBelow(DisclosureLimits.MIN_SAMPLES);
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"
               + " --no-privacy.%s%s",
-          fewest, DisclosureLimits.MIN_SAMPLES, sites.adviceIfSmall(), train.aboutPeople());
+          fewest,
+          DisclosureLimits.MIN_SAMPLES,
+          small.isEmpty() ? "" : " Or join small sites to others: " + DataSpec.listed(small) + ".",
+          train.aboutPeople());
     }
   }
 
@@ -423,7 +443,8 @@ public final class LocalData {
   }
 
   /**
-   * Makes a directory ready for a run on these data, and sends log lines there.
+   * Makes a directory ready for a run on these data, keeps the keys of partners there, and sends
+   * log lines there.
    *
    * @param option that names the directory
    * @param openLogFile called with the file that takes log lines
@@ -454,6 +475,7 @@ public final class LocalData {
           "%s holds a run with other data (%s): give the same options as then, or another %s.",
           directory, before, option);
     }
+    join(name -> Federation.key(directory, name).pair());
     openLogFile.accept(directory.resolve(HostServices.LOG_FILE));
   }
 }

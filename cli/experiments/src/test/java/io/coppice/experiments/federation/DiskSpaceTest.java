@@ -3,7 +3,7 @@ package io.coppice.experiments.federation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class DiskSpaceTest {
 
   private static TrainingRun run(String... settings) {
-    RunDraft draft = new RunDraft().set("model.network=conv2").set("rounds=100");
+    Overrides draft = new Overrides().set("model.network=conv2").set("rounds=100");
     for (String setting : settings) {
       draft.set(setting);
     }

@@ -10,8 +10,8 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.planner.Continuation;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plans;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.ContinuedModel;
@@ -23,7 +23,6 @@ import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
-import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -92,8 +91,8 @@ class AdaptationTest {
   }
 
   private Trained first(int seed, int classes, UnaryOperator<Dataset> world) {
-    RunDraft draft =
-        new RunDraft()
+    Overrides draft =
+        new Overrides()
             .set("rounds=60")
             .set("pruning.policy=units")
             .set("seed=" + seed)
@@ -104,16 +103,13 @@ class AdaptationTest {
   }
 
   private Trained next(Trained earlier, String policy, UnaryOperator<Dataset> world) {
-    EarlierRound from = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
-    RunDraft draft =
-        Continuation.settings(
-            new RunDraft().set("rounds=40").set("pruning.policy=" + policy), earlier.run, false);
+    EarlierRound from = Plans.FROM;
+    Overrides draft = new Overrides().set("rounds=40").set("pruning.policy=" + policy);
+
     draft.set("training.learning-rate=0.1"); // the same steps with and without new units
     TrainingRun run =
-        Continuation.network(
-                draft, earlier.run, from, earlier.model.mask(), DataSpec.numbered(10).classes())
-            .complete()
-            .build();
+        Plans.define(
+            draft, Plans.after(earlier.run, earlier.model.mask(), DataSpec.numbered(10).classes()));
     float[] parameters = ContinuedModel.parameters(earlier.run, earlier.model, run);
     run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> parameters));
     return train(RunDefinition.of(run, 0), parameters, world);

@@ -10,7 +10,7 @@ import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.schemas.Regrow;
@@ -201,7 +201,7 @@ class OptimiserTest {
   }
 
   private static RunDefinition drafted(String... settings) {
-    RunDraft draft = new RunDraft();
+    Overrides draft = new Overrides();
     List.of(settings).forEach(draft::set);
     TrainingRun definition = draft.complete().setRunId("run").setCreatedAt(Instant.EPOCH).build();
     return RunDefinition.of(definition, 0);

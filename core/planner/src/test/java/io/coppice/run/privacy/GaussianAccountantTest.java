@@ -4,11 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.planner.Continuation;
+import io.coppice.learning.model.Mask;
+import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Plans;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
@@ -34,14 +37,29 @@ class GaussianAccountantTest {
   private static final KeyPair KEY = Signatures.newKeyPair();
   private static final int VALUES = 50_000;
 
-  private static RunDraft draft(String settings) {
-    RunDraft draft = new RunDraft();
+  private static Overrides draft(String settings) {
+    Overrides draft = new Overrides();
     Stream.of(settings.split(" ")).filter(setting -> !setting.isEmpty()).forEach(draft::set);
     return draft;
   }
 
   private static RunDefinition run(String settings) {
-    return RunDefinition.of(LocalPartners.join(draft(settings), _ -> KEY).complete().build(), 0);
+    Overrides given = draft(settings);
+    int agents = given.get(Settings.AGENTS).orElse(10);
+    Facts.Members members =
+        LocalPartners.of(
+            IntStream.range(0, agents).mapToObj(a -> LocalPartners.agentId(a, agents)).toList(),
+            IntStream.range(0, Math.min(agents, given.get(Settings.PARTNER_QUORUM).orElse(3)))
+                .mapToObj(p -> "partner-" + (char) ('a' + p))
+                .toList(),
+            _ -> KEY);
+    return RunDefinition.of(
+        given
+            .with(Settings.PARTNERS, members.partners())
+            .with(Settings.TRUSTED_KEYS, members.agents())
+            .complete()
+            .build(),
+        0);
   }
 
   /** Each run is its rounds, and its noise as a multiple of what a record can add. */
@@ -180,9 +198,11 @@ class GaussianAccountantTest {
   }
 
   private static TrainingRun next(RunDefinition earlier, String settings) {
-    return LocalPartners.join(Continuation.settings(draft(settings), earlier, true), _ -> KEY)
-        .complete()
-        .build();
+    // With a new class, the steps are those of a first run.
+    return Plans.define(
+        draft(settings),
+        Plans.after(earlier, Mask.full(earlier.layout()), List.of("new"))
+            .with(LocalPartners.of(3, _ -> KEY)));
   }
 
   @Test

@@ -8,7 +8,7 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.relay.CachedFile;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
@@ -34,8 +34,8 @@ class KnownNetworkTest {
 
   private static TrainingRun privateRun(Path model) {
     KeyPair key = Signatures.newKeyPair();
-    RunDraft draft =
-        new RunDraft().set("privacy=true").set("model.classes=3").set("model.file=" + model);
+    Overrides draft =
+        new Overrides().set("privacy=true").set("model.classes=3").set("model.file=" + model);
     return LocalPartners.join(draft, _ -> key).complete().build();
   }
 

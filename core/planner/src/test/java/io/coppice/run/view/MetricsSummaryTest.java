@@ -9,7 +9,7 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.schemas.DataDefinition;
@@ -123,7 +123,7 @@ class MetricsSummaryTest {
   /** Only the agents and the operator's own process know what such a network answers. */
   @Test
   void networksWithoutLayersMayAnswerAnything() {
-    TrainingRun defined = new RunDraft().set("model.file=" + WEIGHTS).complete().build();
+    TrainingRun defined = new Overrides().set("model.file=" + WEIGHTS).complete().build();
     RunDefinition run = RunDefinition.of(defined, 0);
     assertThat(new MetricsSummary(run, evaluated(run, EVEN)).recall())
         .contains("90 % of 0, 85 % of 1, 100 % of 2");

@@ -13,6 +13,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.UpdateShape;
 import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
@@ -53,7 +54,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
   public void check(RunDefinition run, Problems problems) {
     problems.expect(
         !run.hasExactSums(),
-        "encoding.aggregate",
+        Settings.AGGREGATE_ENCODING,
         "Algorithm %s needs means, not int64; leave the encodings out.",
         name());
   }

@@ -19,10 +19,12 @@ import io.coppice.run.UpdateLimits;
 import io.coppice.run.UpdateShape;
 import io.coppice.run.Values;
 import io.coppice.run.privacy.FixedPoint;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -81,13 +83,13 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   @Override
-  public List<Choice> defaults() {
+  public List<Choice<?>> defaults() {
     return List.of(
-        new Choice("model.network", "none", "nothing is trained"),
-        new Choice("pruning.policy", RunDefinition.NO_PRUNING, "nothing is pruned"),
-        new Choice("evaluation.mode", "central", "agents evaluate nothing"),
-        new Choice("encoding.delta", "int64", "sums are exact"),
-        new Choice("encoding.aggregate", "int64", "sums are exact"));
+        new Choice<>(Settings.NETWORK, "none", "nothing is trained"),
+        new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "nothing is pruned"),
+        new Choice<>(Settings.EVALUATION_MODE, EvaluationMode.CENTRAL, "agents evaluate nothing"),
+        new Choice<>(Settings.DELTA_ENCODING, TensorEncoding.INT64, "sums are exact"),
+        new Choice<>(Settings.AGGREGATE_ENCODING, TensorEncoding.INT64, "sums are exact"));
   }
 
   @Override
@@ -127,14 +129,14 @@ public abstract class SumAlgorithm implements Algorithm {
     int rounds = lengths(definition).size();
     problems.expect(
         definition.getRounds() == rounds,
-        "rounds",
+        Settings.ROUNDS,
         "rounds is %d; with algorithm %s it must be %d.",
         definition.getRounds(),
         name(),
         rounds);
     problems.expect(
         run.hasExactSums(),
-        "encoding.aggregate",
+        Settings.AGGREGATE_ENCODING,
         "Algorithm %s needs int64; leave the encodings out.",
         name());
     boolean prunes =
@@ -149,7 +151,7 @@ public abstract class SumAlgorithm implements Algorithm {
             || definition.getEvaluation().getMode() != EvaluationMode.CENTRAL;
     problems.expect(
         !prunes && !trains,
-        "algorithm",
+        Settings.ALGORITHM,
         "Algorithm %s has no network; leave out model, training, evaluation, pruning and cost.",
         name());
   }

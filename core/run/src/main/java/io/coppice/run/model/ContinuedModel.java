@@ -11,8 +11,9 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.Setting;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.settings.Setting;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
@@ -31,14 +32,14 @@ import java.util.function.Function;
 public final class ContinuedModel {
 
   /** All other settings of model and data must stay: the weights were trained for them. */
-  private static final Set<String> FREE =
+  private static final Set<Setting<?>> FREE =
       Set.of(
-          "model.file",
-          "model.classes",
-          "data.classes",
-          "data.shares",
-          "data.ignored",
-          "data.left-out");
+          Settings.FILE,
+          Settings.CLASSES,
+          DataSettings.CLASS_NAMES,
+          DataSettings.SHARES,
+          DataSettings.IGNORED,
+          DataSettings.LEFT_OUT);
 
   private ContinuedModel() {}
 
@@ -86,8 +87,8 @@ public final class ContinuedModel {
   public static float[] parameters(RunDefinition earlier, RunModel trained, TrainingRun run) {
     TrainingRun before = explicit(earlier.definition());
     TrainingRun after = explicit(run);
-    for (Setting setting : Settings.ALL) {
-      boolean isFixed = setting.key().matches("(model|data)\\..*") && !FREE.contains(setting.key());
+    for (Setting<?> setting : Settings.ALL) {
+      boolean isFixed = (setting.isIn("model") || setting.isIn("data")) && !FREE.contains(setting);
       checkArgument(
           !isFixed || setting.value(before).equals(setting.value(after)),
           "%s differs",

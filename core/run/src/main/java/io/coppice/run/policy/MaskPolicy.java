@@ -5,6 +5,8 @@ import static io.coppice.common.Preconditions.illegal;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
@@ -27,12 +29,19 @@ public interface MaskPolicy {
    * Prefixes of settings that only some policies use. A run refuses those that its policy does not
    * use.
    */
-  List<String> SPECIAL_SETTINGS =
-      List.of("pruning.density", "pruning.max-density", "pruning.target-cost", "pruning.initial");
+  List<Setting<?>> SPECIAL_SETTINGS =
+      List.of(
+          Settings.DENSITY, Settings.MAX_DENSITY, Settings.TARGET_COST, Settings.INITIAL_PRUNING);
 
   /** The {@link #SPECIAL_SETTINGS} that the policy uses. */
-  default List<String> settings() {
-    return inherits() == Inheritance.DENSITY ? List.of("pruning.density") : List.of();
+  default List<Setting<?>> settings() {
+    return inherits() == Inheritance.DENSITY ? List.of(Settings.DENSITY) : List.of();
+  }
+
+  /** Whether a setting is only for other policies. */
+  default boolean ignores(Setting<?> setting) {
+    return SPECIAL_SETTINGS.stream()
+        .anyMatch(special -> setting.isIn(special.key()) && !settings().contains(special));
   }
 
   /** What the policy reuses from a finished run. */

@@ -6,6 +6,7 @@ import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.MaskDecision;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;
@@ -35,7 +36,7 @@ public final class PruneFl implements MaskPolicy {
   }
 
   @Override
-  public List<String> settings() {
+  public List<Setting<?>> settings() {
     return SPECIAL_SETTINGS;
   }
 

@@ -6,6 +6,8 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
@@ -30,8 +32,8 @@ public final class Surgeon implements MaskPolicy {
   }
 
   @Override
-  public List<String> settings() {
-    return List.of("pruning.density");
+  public List<Setting<?>> settings() {
+    return List.of(Settings.DENSITY);
   }
 
   @Override

@@ -12,6 +12,8 @@ import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ModelDefinition;
@@ -59,8 +61,8 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   @Override
-  public List<String> settings() {
-    return List.of("pruning.target-cost");
+  public List<Setting<?>> settings() {
+    return List.of(Settings.TARGET_COST);
   }
 
   @Override

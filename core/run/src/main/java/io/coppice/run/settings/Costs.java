@@ -7,6 +7,7 @@ import io.coppice.learning.pruning.CostModels;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.SettingType;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
@@ -18,13 +19,11 @@ final class Costs {
   private static final String MEASURED = "measured";
   private static final String FILE = "file:";
 
-  static final SettingType KIND =
-      SettingType.custom(
+  static final SettingType<String> TYPE =
+      SettingType.text(
               "paper, paper:femnist, paper:celeba, paper:cifar10, paper:imagenet100, file:PATH,"
-                  + " measured, or measured:QUANTILE with a quantile above 0 and at most 1",
-              Costs::read,
-              value -> name((CostCoefficients) value))
-          .needing("model.network", "model.input", "model.classes", "training.local-steps")
+                  + " measured, or measured:QUANTILE with a quantile above 0 and at most 1")
+          .storedAs(Costs::read, value -> name((CostCoefficients) value))
           .orFile(FILE + "(.+)");
 
   private Costs() {}

@@ -3,112 +3,141 @@ package io.coppice.run.settings;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.run.LogData;
+import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.PictureColours;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The settings {@code data.*}: how all agents prepare their data. 'coppice data check' writes them,
  * and {@link DataSpec} reads them. The model's input and classes follow from them, so they come
  * first.
  */
-final class DataSettings {
+public final class DataSettings {
 
   private static final double UNEVEN = 2;
   private static final DataDefinition NONE = LogData.write(DataSpec.ofClasses(List.of()));
 
+  public static final Setting<String> LABEL =
+      of(
+          "data.label",
+          "the name of a column",
+          "found by each agent",
+          "Column of a table with the classes");
+  public static final Setting<String> CLASS_NAMES =
+      of(
+          "data.classes",
+          "a list of at least 2 names",
+          "numbers from 0",
+          "Names of the classes, in the order in which the model numbers them");
+  public static final Setting<String> SHARES =
+      of(
+          "data.shares",
+          "a list of numbers",
+          "unknown",
+          "How frequent each class is, for training.class-weights");
+  public static final Setting<String> COLUMNS =
+      of(
+          "data.columns",
+          "a list of columns (docs/data.md)",
+          "none",
+          "Columns of a table that the model gets, and how their cells become inputs");
+  public static final Setting<String> IGNORED =
+      of(
+          "data.ignored",
+          "a list of names",
+          "none",
+          "Columns of a table that no agent uses; only for people");
+  public static final Setting<String> LEFT_OUT =
+      of(
+              "data.left-out",
+              "a number from 0 to below 1",
+              String.valueOf(DataSpec.USUAL_LEFT_OUT),
+              "An agent does not take part if it cannot use a larger share of its samples. Private runs have the default limit, or none if this is higher")
+          .otherwise(run -> String.valueOf(DataSpec.USUAL_LEFT_OUT));
+  public static final Setting<String> PICTURE_SIZE =
+      of(
+              "data.pictures.size",
+              "height and width, such as [64, 64]",
+              "that of model.input",
+              "Size that agents give all images")
+          .in("data.pictureSize");
+  public static final Setting<String> PICTURE_COLOURS =
+      of("data.pictures.colours", "rgb or grey", "rgb", "Colours of images with that size")
+          .in("data.pictureColours")
+          .otherwise(run -> "rgb");
+  public static final Setting<String> PICTURE_FIT =
+      of(
+              "data.pictures.fit",
+              "one of crop, pad, stretch",
+              "crop",
+              "What agents do with images of other proportions: cut them, add bars, or distort"
+                  + " them")
+          .in("data.pictureFit")
+          .otherwise(run -> "crop");
+  public static final Setting<String> MEANS =
+      of(
+              "data.means",
+              "a list of numbers",
+              "0 for each channel",
+              "Subtracted from each channel of arrays and images")
+          .otherwise(run -> everyChannel(run, 0));
+  public static final Setting<String> DEVIATIONS =
+      of(
+              "data.deviations",
+              "a list of numbers",
+              "1 for each channel",
+              "Each channel is then divided by this")
+          .otherwise(run -> everyChannel(run, 1));
+  public static final Setting<String> TARGET_MEAN =
+      of(
+              "data.target.mean",
+              "a number",
+              "none",
+              "Predicts a number instead of a class: its mean, which the model learns as 0")
+          .in("data.targetMean");
+  public static final Setting<String> TARGET_DEVIATION =
+      of(
+              "data.target.deviation",
+              "a number above 0",
+              "none",
+              "Its standard deviation, which the model learns as 1")
+          .in("data.targetDeviation");
+  public static final Setting<String> TARGET_UNIT =
+      of("data.target.unit", "a word", "none", "Its unit, such as EUR").in("data.targetUnit");
+
+  static final List<Setting<?>> ALL =
+      List.of(
+          LABEL,
+          CLASS_NAMES,
+          SHARES,
+          COLUMNS,
+          IGNORED,
+          LEFT_OUT,
+          PICTURE_SIZE,
+          PICTURE_COLOURS,
+          PICTURE_FIT,
+          MEANS,
+          DEVIATIONS,
+          TARGET_MEAN,
+          TARGET_DEVIATION,
+          TARGET_UNIT);
+
   private DataSettings() {}
 
-  static Stream<Setting> all() {
-    return Stream.of(
-        of(
-            "data.label",
-            "the name of a column",
-            "found by each agent",
-            "Column of a table with the classes"),
-        of(
-            "data.classes",
-            "a list of at least 2 names",
-            "numbers from 0",
-            "Names of the classes, in the order in which the model numbers them"),
-        of(
-            "data.shares",
-            "a list of numbers",
-            "unknown",
-            "How frequent each class is, for training.class-weights"),
-        of(
-            "data.columns",
-            "a list of columns (docs/data.md)",
-            "none",
-            "Columns of a table that the model gets, and how their cells become inputs"),
-        of(
-            "data.ignored",
-            "a list of names",
-            "none",
-            "Columns of a table that no agent uses; only for people"),
-        of(
-                "data.left-out",
-                "a number from 0 to below 1",
-                String.valueOf(DataSpec.USUAL_LEFT_OUT),
-                "An agent does not take part if it cannot use a larger share of its samples. Private runs have the default limit, or none if this is higher")
-            .otherwise(run -> String.valueOf(DataSpec.USUAL_LEFT_OUT)),
-        of(
-                "data.pictures.size",
-                "height and width, such as [64, 64]",
-                "that of model.input",
-                "Size that agents give all images")
-            .in("data.pictureSize"),
-        of("data.pictures.colours", "rgb or grey", "rgb", "Colours of images with that size")
-            .in("data.pictureColours")
-            .otherwise(run -> "rgb"),
-        of(
-                "data.pictures.fit",
-                "one of crop, pad, stretch",
-                "crop",
-                "What agents do with images of other proportions: cut them, add bars, or distort"
-                    + " them")
-            .in("data.pictureFit")
-            .otherwise(run -> "crop"),
-        of(
-                "data.means",
-                "a list of numbers",
-                "0 for each channel",
-                "Subtracted from each channel of arrays and images")
-            .otherwise(run -> everyChannel(run, 0)),
-        of(
-                "data.deviations",
-                "a list of numbers",
-                "1 for each channel",
-                "Each channel is then divided by this")
-            .otherwise(run -> everyChannel(run, 1)),
-        of(
-                "data.target.mean",
-                "a number",
-                "none",
-                "Predicts a number instead of a class: its mean, which the model learns as 0")
-            .in("data.targetMean"),
-        of(
-                "data.target.deviation",
-                "a number above 0",
-                "none",
-                "Its standard deviation, which the model learns as 1")
-            .in("data.targetDeviation"),
-        of("data.target.unit", "a word", "none", "Its unit, such as EUR").in("data.targetUnit"));
-  }
-
-  private static Setting of(String key, String words, String byDefault, String about) {
-    SettingType kind =
-        SettingType.custom(
-            words,
-            (text, run) -> {
-              throw new IllegalStateException("DataSpec reads " + key + ".");
-            },
-            DataSettings::text);
-    return Setting.optional(key, kind, byDefault, about);
+  private static Setting<String> of(String key, String words, String byDefault, String about) {
+    SettingType<String> type =
+        SettingType.text(words)
+            .storedAs(
+                (text, run) -> {
+                  throw new IllegalStateException("DataSpec reads " + key + ".");
+                },
+                DataSettings::text);
+    return Setting.optional(key, type, byDefault, about);
   }
 
   private static String text(Object value) {
@@ -149,24 +178,22 @@ final class DataSettings {
   }
 
   /** The model's input for columns or images; empty if the definition has none. */
-  static Optional<String> input(TrainingRun run) {
+  static Optional<List<Integer>> input(TrainingRun run) {
     List<Integer> size = data(run).getPictureSize();
     int channels = data(run).getPictureColours() == PictureColours.GREY ? 1 : 3;
-    return size.isEmpty()
-        ? rows(run)
-        : Optional.of(List.of(channels, size.get(0), size.get(1)).toString());
+    return size.isEmpty() ? rows(run) : Optional.of(List.of(channels, size.get(0), size.get(1)));
   }
 
   /** The input for the columns of a table; empty if there are none. */
-  static Optional<String> rows(TrainingRun run) {
+  static Optional<List<Integer>> rows(TrainingRun run) {
     int inputs = data(run).getColumns().stream().map(LogData::read).mapToInt(Feature::inputs).sum();
-    return inputs == 0 ? Optional.empty() : Optional.of(List.of(inputs, 1, 1).toString());
+    return inputs == 0 ? Optional.empty() : Optional.of(List.of(inputs, 1, 1));
   }
 
   /** The model's outputs for classes or a number; empty if the definition does not name them. */
-  static Optional<String> classes(TrainingRun run) {
+  static Optional<Integer> classes(TrainingRun run) {
     int classes = hasTarget(run) ? 1 : data(run).getClasses().size();
-    return classes == 0 ? Optional.empty() : Optional.of(String.valueOf(classes));
+    return classes == 0 ? Optional.empty() : Optional.of(classes);
   }
 
   /** Lets a definition say how its data are scaled, also if they are not. */

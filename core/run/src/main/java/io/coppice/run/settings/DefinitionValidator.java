@@ -11,6 +11,8 @@ import io.coppice.run.LogData;
 import io.coppice.run.LogTensors;
 import io.coppice.run.Problem;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
@@ -93,7 +95,7 @@ public final class DefinitionValidator {
     if (run.getPrivacy() != null && !RunDefinition.hasDifferentialPrivacy(run)) {
       rules.expect(
           run.getParticipation().getParticipants() == null,
-          "agents.participants",
+          Settings.PARTICIPANTS,
           "A private run asks all agents in every round, or two sums could show what one agent adds;"
               + " leave agents.participants out.");
       Algorithm.of(run).refuse(run, rules::expect);
@@ -114,7 +116,7 @@ public final class DefinitionValidator {
             || (!defined.isPrivate()
                 && !defined.hasExactSums()
                 && run.getTraining().getWeights() == UpdateWeights.EQUAL),
-        "training.clip",
+        Settings.CLIP,
         "training.clip needs an open run that averages updates with equal weights; leave it out.");
     expect(
         !defined.hasDifferentialPrivacy() || Double.isFinite(defined.limits(0).sensitivity()),
@@ -162,35 +164,35 @@ public final class DefinitionValidator {
     if (RunDefinition.hasExactSums(run)) {
       expect(
           delta == TensorEncoding.INT64,
-          "encoding.delta",
+          Settings.DELTA_ENCODING,
           "An aggregate in int64 needs updates in int64; leave the encodings out.");
     } else if (run.getPrivacy() == null) {
       expect(
           !ShardValues.isBlinded(delta) && !ShardValues.isBlinded(importance),
-          "encoding.delta",
+          Settings.DELTA_ENCODING,
           "int32 and int64 are for private runs; leave the encodings out.");
     } else {
       expect(
           delta == TensorEncoding.INT32 && importance == TensorEncoding.INT64,
-          "encoding.delta",
+          Settings.DELTA_ENCODING,
           "A private run needs whole numbers; leave encoding.delta and encoding.importance out.");
     }
   }
 
-  private void range(Setting setting) {
+  private void range(Setting<?> setting) {
     Optional<Object> value = setting.value(run);
     expect(
-        value.isEmpty() || setting.kind().allows().test(value.get()),
-        setting.key(),
+        value.isEmpty() || setting.type().field().allows().test(value.get()),
+        setting,
         "%s is %s; it must be %s.",
         setting.key(),
         value.orElse(""),
-        setting.kind().words());
+        setting.type().words());
   }
 
-  private void expect(boolean holds, String key, String sentence, Object... arguments) {
+  private void expect(boolean holds, Setting<?> setting, String sentence, Object... arguments) {
     if (!holds) {
-      problems.add(new Problem(key, String.format(Locale.ROOT, sentence, arguments)));
+      problems.add(new Problem(setting, String.format(Locale.ROOT, sentence, arguments)));
     }
   }
 
@@ -199,16 +201,16 @@ public final class DefinitionValidator {
     int asked = Settings.asked(agents);
     expect(
         asked >= 1 && asked <= agents.getExpectedAgents(),
-        "agents.participants",
+        Settings.PARTICIPANTS,
         "agents.participants is %d; it must be from 1 to agents.expected, %d.",
         asked,
         agents.getExpectedAgents());
     expect(
         agents.getQuorum() <= asked,
-        "agents.quorum",
+        Settings.AGENT_QUORUM,
         "agents.quorum is %d; it must be at most %s, %d.",
         agents.getQuorum(),
-        agents.getParticipants() == null ? "agents.expected" : "agents.participants",
+        agents.getParticipants() == null ? Settings.AGENTS : Settings.PARTICIPANTS,
         asked);
   }
 
@@ -216,7 +218,7 @@ public final class DefinitionValidator {
     EarlierRound from = run.getModel() == null ? null : run.getModel().getFrom();
     expect(
         from == null || LogKeys.isName(from.getRun()),
-        "model.file",
+        Settings.FILE,
         "model.from.run must be a run id: %s.",
         LogKeys.NAME_WORDS);
   }
@@ -225,7 +227,7 @@ public final class DefinitionValidator {
     expect(
         run.getEvaluation().getPatience() == 0
             || run.getEvaluation().getMode() == EvaluationMode.CENTRAL,
-        "evaluation.patience",
+        Settings.EVALUATION_PATIENCE,
         "evaluation.patience needs evaluation.mode central: only the pruning service can finish the"
             + " run.");
   }
@@ -234,7 +236,7 @@ public final class DefinitionValidator {
     double rate = run.getTraining().getServerLearningRate();
     expect(
         run.getTraining().getServerOptimiser() != ServerOptimiser.ADAM || rate <= LARGEST_ADAM_RATE,
-        "training.server-learning-rate",
+        Settings.SERVER_LEARNING_RATE,
         "training.server-learning-rate is %s; with adam it must be at most %s; for larger ones, set"
             + " training.server-optimiser to plain.",
         rate,
@@ -246,7 +248,7 @@ public final class DefinitionValidator {
     if (keys == null) {
       return;
     }
-    String key = "agents.trusted-keys";
+    Setting<?> key = Settings.TRUSTED_KEYS;
     expect(
         keys.size() >= run.getParticipation().getExpectedAgents(),
         key,
@@ -273,10 +275,21 @@ public final class DefinitionValidator {
     int batch = run.getTraining().getBatchSize();
     expect(
         initial == null || initial.getSamples() % batch == 0,
-        "pruning.initial.samples",
+        Settings.INITIAL_SAMPLES,
         "pruning.initial.samples is %s; it must be a multiple of training.batch, %d.",
         initial == null ? "" : initial.getSamples(),
         batch);
+    expect(
+        initial == null
+            || (initial.getEvaluateEvery() >= 1
+                && initial.getStableDecisions() >= 1
+                && initial.getStartAccuracy() >= 0
+                && initial.getStartAccuracy() <= 1
+                && initial.getStableTolerance() >= 0
+                && Double.isFinite(initial.getStableTolerance())),
+        Settings.INITIAL_PRUNING,
+        "pruning.initial has a value out of range: %s.",
+        initial);
   }
 
   private void uploads() {
@@ -286,7 +299,7 @@ public final class DefinitionValidator {
     if (decisions != null) {
       expect(
           decisions.getFirst() >= 0 && decisions.getEvery() >= 1,
-          "pruning.policy",
+          Settings.POLICY,
           "The first mask decision is after round %d, and they are %d rounds apart; it must be at"
               + " least 0 and 1.",
           decisions.getFirst(),
@@ -296,7 +309,7 @@ public final class DefinitionValidator {
     int most = gathers ? Network.MAX_GRADIENT_SAMPLES : Integer.MAX_VALUE;
     expect(
         samples <= most,
-        "training.local-steps",
+        Settings.LOCAL_STEPS,
         "training.local-steps times training.batch is %d; it must be at most %d%s.",
         samples,
         most,
@@ -306,7 +319,7 @@ public final class DefinitionValidator {
     int largestShard = LogTensors.encoding(importance).maxValues();
     expect(
         run.getShardValues() <= largestShard,
-        "shard-values",
+        Settings.SHARD_VALUES,
         "shard-values is %d; it must be at most %d with encoding.importance %s.",
         run.getShardValues(),
         largestShard,
@@ -318,7 +331,7 @@ public final class DefinitionValidator {
     if (dimensions != 3) {
       expect(
           false,
-          "model.input",
+          Settings.INPUT,
           "model.input has %d numbers; it must have channels, height and width.",
           dimensions);
       return;
@@ -326,7 +339,7 @@ public final class DefinitionValidator {
     try {
       RunDefinition.of(run, 0);
     } catch (IllegalArgumentException e) {
-      problems.add(new Problem("model.input", "model: " + e.getMessage()));
+      problems.add(new Problem(Settings.INPUT, "model: " + e.getMessage()));
     }
   }
 
@@ -337,41 +350,41 @@ public final class DefinitionValidator {
     Double deviation = data == null ? null : data.getTargetDeviation();
     expect(
         hasTarget ? deviation != null && deviation > 0 : deviation == null,
-        "data.target.deviation",
+        DataSettings.TARGET_DEVIATION,
         "data.target needs a mean, and a deviation above 0.");
     if (hasTarget && !ImportedNetwork.isBuiltIn(run)) {
       expect(
           false,
-          "model.file",
+          Settings.FILE,
           "A network from a file cannot predict a number; choose one with model.network.");
       return;
     }
     expect(
         hasTarget == (run.getArchitecture().getClasses() == 1),
-        "model.classes",
+        Settings.CLASSES,
         hasTarget
             ? "With data.target the model has one output; leave model.classes out."
             : "model.classes is 1; it must be at least 2, or data.target must describe the number"
                 + " to predict.");
     expect(
         hasTarget == (run.getLoss() == Loss.SQUARED_ERROR),
-        "model.loss",
+        Settings.LOSS,
         hasTarget
             ? "With data.target the loss is squared-error; leave model.loss out."
             : "squared-error is for numbers (data.target); choose softmax or bce.");
     expect(
         !hasTarget || run.getInitialPruning() == null,
-        "pruning.initial",
+        Settings.INITIAL_PRUNING,
         "Initial pruning waits for an accuracy, and predicted numbers have none; leave"
             + " pruning.initial out.");
     expect(
         run.getInitialPruning() == null || ImportedNetwork.density(run) == 1,
-        "pruning.initial",
+        Settings.INITIAL_PRUNING,
         "Initial pruning starts with all weights, but model.file is pruned already; leave"
             + " pruning.initial out.");
     expect(
         !run.getTraining().getClassWeights() || (data != null && !data.getShares().isEmpty()),
-        "training.class-weights",
+        Settings.CLASS_WEIGHTS,
         "training.class-weights needs data.shares: how frequent each class is, such as [0.9, 0.1]."
             + " --data finds them.");
   }
@@ -381,20 +394,20 @@ public final class DefinitionValidator {
     try {
       data = LogData.read(run);
     } catch (IllegalArgumentException e) {
-      problems.add(new Problem("data.classes", "data: " + e.getMessage()));
+      problems.add(new Problem(DataSettings.CLASS_NAMES, "data: " + e.getMessage()));
       return;
     }
     int classes = run.getArchitecture().getClasses();
     List<Integer> input = run.getArchitecture().getInputShape();
     expect(
         data.outputs() == classes,
-        "data.classes",
+        DataSettings.CLASS_NAMES,
         "data.classes has %d names; it must have model.classes, %d.",
         data.outputs(),
         classes);
     expect(
         data.columns().isEmpty() || (input.get(1) == 1 && data.inputs() == input.getFirst()),
-        "data.columns",
+        DataSettings.COLUMNS,
         "data.columns becomes %d inputs of height 1, but model.input is %s; %s.",
         data.inputs(),
         input,
@@ -403,7 +416,7 @@ public final class DefinitionValidator {
             : "leave model.input out");
     expect(
         data.means().isEmpty() || data.means().size() == input.getFirst(),
-        "data.means",
+        DataSettings.MEANS,
         "data.means has %d values; it must have one for each channel of model.input, %d.",
         data.means().size(),
         input.getFirst());
@@ -412,8 +425,8 @@ public final class DefinitionValidator {
         .ifPresent(
             format ->
                 expect(
-                    DataSettings.input(run).equals(Optional.of(input.toString())),
-                    "data.pictures.size",
+                    DataSettings.input(run).equals(Optional.of(input)),
+                    DataSettings.PICTURE_SIZE,
                     "data.pictures.size is %s in %s, but model.input is %s; leave one of them out.",
                     format.size(),
                     SettingType.word(format.colours()),

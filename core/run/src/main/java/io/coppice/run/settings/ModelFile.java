@@ -1,14 +1,17 @@
 package io.coppice.run.settings;
 
 import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.learning.nn.Loss.BCE_WITH_LOGITS;
+import static io.coppice.learning.nn.Loss.SOFTMAX_CROSS_ENTROPY;
 
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.SettingType;
+import io.coppice.schemas.Loss;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
@@ -23,10 +26,14 @@ import java.util.function.Function;
  */
 public final class ModelFile {
 
-  static final SettingType KIND =
-      SettingType.custom(
+  static final SettingType<Path> TYPE =
+      SettingType.<Path>of(
               "an ONNX file, or weights in an .npz file (docs/models.md)",
-              (text, run) -> read(Path.of(text)),
+              Path::of,
+              _ -> true,
+              Path::toString)
+          .storedAs(
+              (file, _) -> read(file),
               value -> ((ModelDefinition) value).getTensors().size() + " tensors")
           .orFile("(.+)");
 
@@ -61,47 +68,40 @@ public final class ModelFile {
   }
 
   /** A setting that must match the file, if there is one. */
-  static SettingType asInFile(SettingType kind, Function<TrainingRun, Optional<String>> inFile) {
-    return new SettingType(
-        kind.words(),
-        (text, run) -> {
-          Object value = kind.reader().apply(text, run);
-          Optional<String> own = inFile.apply(run);
+  static <T> SettingType<T> asInFile(
+      SettingType<T> type, Function<TrainingRun, Optional<T>> inFile) {
+    return type.suiting(
+        (value, run) -> {
+          T own = inFile.apply(run).orElse(value);
           checkArgument(
-              own.isEmpty() || kind.reader().apply(own.get(), run).equals(value),
-              "It must be %s with this model.file.",
-              own.orElse(""));
-          return value;
-        },
-        kind.allows(),
-        kind.writer(),
-        kind.needs(),
-        kind.file());
+              own.equals(value), "It must be %s with this model.file.", type.writer().apply(own));
+          return true;
+        });
   }
 
   static Optional<String> network(TrainingRun run) {
     return read(run).map(found -> found.architecture().network());
   }
 
-  static Optional<String> input(TrainingRun run) {
+  static Optional<List<Integer>> input(TrainingRun run) {
     return read(run)
         .map(OnnxNetwork::architecture)
-        .map(found -> List.of(found.channels(), found.height(), found.width()).toString());
+        .map(found -> List.of(found.channels(), found.height(), found.width()));
   }
 
-  static Optional<String> classes(TrainingRun run) {
-    return read(run).map(found -> String.valueOf(found.architecture().classes()));
+  static Optional<Integer> classes(TrainingRun run) {
+    return read(run).map(found -> found.architecture().classes());
   }
 
-  static Optional<String> loss(TrainingRun run) {
+  static Optional<Loss> loss(TrainingRun run) {
     return read(run)
-        .map(found -> found.loss(Loss.SOFTMAX_CROSS_ENTROPY))
-        .map(loss -> loss == Loss.BCE_WITH_LOGITS ? "bce" : "softmax");
+        .map(found -> found.loss(SOFTMAX_CROSS_ENTROPY))
+        .map(loss -> loss == BCE_WITH_LOGITS ? Loss.BCE_WITH_LOGITS : Loss.SOFTMAX_CROSS_ENTROPY);
   }
 
   /** The only loss for a classifier with a single output. */
-  static Optional<String> onlyLoss(TrainingRun run) {
-    return read(run).filter(OnnxNetwork::isBinary).map(found -> "softmax");
+  static Optional<Loss> onlyLoss(TrainingRun run) {
+    return read(run).filter(OnnxNetwork::isBinary).map(found -> Loss.SOFTMAX_CROSS_ENTROPY);
   }
 
   private static Optional<OnnxNetwork> read(TrainingRun run) {

@@ -1,6 +1,7 @@
 package io.coppice.run.settings;
 
 import io.coppice.run.Problems;
+import io.coppice.run.Setting;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Partner;
@@ -32,49 +33,49 @@ record PrivacyRules(TrainingRun run, Problems problems) {
     vouchers(privacy);
     problems.expect(
         privacy.getPatienceMillis() == null || privacy.getEpsilon() != null,
-        Settings.PATIENCE,
+        Settings.PARTNER_PATIENCE,
         "Without noise, sums with and without a partner can show its rows; leave privacy.patience"
             + " out, or add privacy.epsilon.");
 
     problems.expect(
         run.getInitialPruning() == null,
-        "pruning.initial",
+        Settings.INITIAL_PRUNING,
         "In a private run no agent can prune the model alone, because its mask would reveal"
             + " something about its data; leave pruning.initial out.");
     problems.expect(
         run.getStart() == null,
-        "pruning.policy",
+        Settings.POLICY,
         "A private run cannot start from the mask of another run; use another policy.");
     problems.expect(
         !run.getPruning().getPolicy().equals(REPORTS_LOSSES),
-        "pruning.policy",
+        Settings.POLICY,
         "Policy online needs the losses of single agents; use another policy in a private run.");
     problems.expect(
         run.getEvaluation().getMode() == EvaluationMode.CENTRAL,
-        "evaluation.mode",
+        Settings.EVALUATION_MODE,
         "Federated evaluation reveals how well the model fits each agent's data; use"
             + " evaluation.mode central in a private run.");
     problems.expect(
         run.getCost().getFleetQuantile() == null,
-        "cost",
+        Settings.COST,
         "Measured costs reveal something about each agent's device; use another cost in a private"
             + " run.");
     problems.expect(
         run.getPruning().getImportanceShare() == null,
-        "encoding.importance-share",
+        Settings.IMPORTANCE_SHARE,
         "In a private run agents send all importance; leave encoding.importance-share out.");
     problems.expect(
         run.getTraining().getWeights() == UpdateWeights.EQUAL,
-        "training.weights",
+        Settings.UPDATE_WEIGHTS,
         "In a private run nobody learns how many samples an agent has; leave training.weights out.");
     problems.expect(
         run.getSignatures() == SignatureRule.REQUIRED,
-        "privacy",
+        Settings.PRIVACY,
         "In a private run all agents must sign.");
   }
 
   private void partners(Privacy privacy) {
-    String key = "privacy.partners";
+    Setting<?> key = Settings.PARTNERS;
     List<Partner> partners = privacy.getPartners();
     if (partners == null) {
       problems.expect(
@@ -94,7 +95,7 @@ record PrivacyRules(TrainingRun run, Problems problems) {
         key);
     problems.expect(
         privacy.getQuorum() <= names.size(),
-        "privacy.quorum",
+        Settings.PARTNER_QUORUM,
         "privacy.quorum is %d; it must be at most the number of partners, %d.",
         privacy.getQuorum(),
         names.size());
@@ -103,7 +104,7 @@ record PrivacyRules(TrainingRun run, Problems problems) {
         keepers.size() >= DefinitionValidator.MIN_KEEPERS
             && keepers.size() <= DefinitionValidator.MAX_KEEPERS
             && keepers.equals(names.stream().filter(keepers::contains).toList()),
-        "privacy.keepers",
+        Settings.KEEPERS,
         "privacy.keepers is %s; it must name %d to %d partners.",
         String.join(", ", keepers),
         DefinitionValidator.MIN_KEEPERS,
@@ -111,7 +112,7 @@ record PrivacyRules(TrainingRun run, Problems problems) {
   }
 
   private void vouchers(Privacy privacy) {
-    String key = "agents.trusted-keys";
+    Setting<?> key = Settings.TRUSTED_KEYS;
     List<TrustedKey> agents = run.getTrustedKeys();
     if (agents == null || privacy.getPartners() == null) {
       problems.expect(

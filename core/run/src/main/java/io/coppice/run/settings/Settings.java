@@ -1,17 +1,18 @@
 package io.coppice.run.settings;
 
-import static io.coppice.run.settings.SettingType.atLeast;
-import static io.coppice.run.settings.SettingType.choice;
-import static io.coppice.run.settings.SettingType.custom;
-import static io.coppice.run.settings.SettingType.duration;
-import static io.coppice.run.settings.SettingType.number;
-import static io.coppice.run.settings.SettingType.whole;
+import static io.coppice.run.SettingType.atLeast;
+import static io.coppice.run.SettingType.choice;
+import static io.coppice.run.SettingType.duration;
+import static io.coppice.run.SettingType.number;
+import static io.coppice.run.SettingType.whole;
 
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -24,15 +25,16 @@ import io.coppice.schemas.Regrow;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateWeights;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * All settings of a run, in the order in which they are read: a default may depend on earlier
@@ -41,12 +43,12 @@ import java.util.stream.Stream;
  */
 public final class Settings {
 
-  private static final SettingType ABOVE_ZERO = number("a number above 0", x -> x > 0);
-  private static final SettingType FRACTION =
+  private static final SettingType<Double> ABOVE_ZERO = number("a number above 0", x -> x > 0);
+  private static final SettingType<Double> FRACTION =
       number("a number above 0 and at most 1", x -> x > 0 && x <= 1);
-  private static final SettingType SIGNED_ENCODING =
+  private static final SettingType<TensorEncoding> SIGNED_ENCODING =
       choice(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16, TensorEncoding.INT64);
-  private static final SettingType DELTA_ENCODING =
+  private static final SettingType<TensorEncoding> DELTA_ENCODINGS =
       choice(
           TensorEncoding.FLOAT32,
           TensorEncoding.BFLOAT16,
@@ -59,48 +61,56 @@ public final class Settings {
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
-  public static final String ALGORITHM = "algorithm";
-  public static final String FILE = "model.file";
-  public static final String NETWORK = "model.network";
-  public static final String BITS = "encoding.bits";
-  public static final String EPSILON = "privacy.epsilon";
-  public static final String STATISTICS_EPSILON = "privacy.statistics-epsilon";
-  public static final String PATIENCE = "privacy.patience";
-  public static final String LONG_SUMS = "training.long-sums";
-
   /**
    * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
    * with a lower quorum, so agents and keepers need no limit of their own.
    */
   public static final int MIN_PARTNERS = 3;
 
+  private static final long MINUTE_MILLIS = 60_000;
+
   private static final String PRUNEFL = "prunefl";
 
-  private static final Stream<Setting> FIRST =
-      Stream.of(
+  private static final List<Setting<?>> DECLARED = new ArrayList<>();
+
+  public static final Setting<String> ALGORITHM =
+      add(
           Setting.optional(
-              ALGORITHM,
+              "algorithm",
               algorithms(),
               "fedavg; dpsgd or dpsgd-table with privacy.epsilon; solve with a pretrained network",
-              "What the run computes (docs/algorithms.md)"),
+              "What the run computes (docs/algorithms.md)"));
+
+  public static final Setting<Long> SEED =
+      add(
           Setting.of(
               "seed",
-              whole("a whole number", Long.MIN_VALUE, Long.MAX_VALUE),
-              "0",
-              "Seed of all random choices, such as initial weights and batches"),
-          Setting.of("rounds", atLeast(1), "150", "Number of rounds")
-              .otherwise(run -> String.valueOf(Algorithm.of(run).rounds(run).orElse(150)))
+              SettingType.<Long>of("a whole number", Long::valueOf, _ -> true, String::valueOf),
+              0L,
+              "Seed of all random choices, such as initial weights and batches"));
+
+  public static final Setting<Integer> ROUNDS =
+      add(
+          Setting.optional("rounds", atLeast(1), "150", "Number of rounds")
+              .otherwise(run -> Algorithm.of(run).rounds(run).orElse(150))
               .alwaysShown());
 
-  private static final Stream<Setting> OTHERS =
-      Stream.of(
+  static {
+    DECLARED.addAll(DataSettings.ALL);
+  }
+
+  public static final Setting<Path> FILE =
+      add(
           Setting.optional(
                   "model.file",
-                  ModelFile.KIND,
+                  ModelFile.TYPE,
                   "none",
                   "Your own network, with its initial weights")
-              .in("model"),
-          Setting.of(
+              .in("model"));
+
+  public static final Setting<String> NETWORK =
+      add(
+          Setting.optional(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
                   "lenet5; mobilenet for photos in --data, tabular for tables with ramps, mlp for others",
@@ -110,33 +120,43 @@ public final class Settings {
               .otherwise(
                   run ->
                       ModelFile.network(run)
-                          .orElse(run.getModel() != null ? "custom" : usualNetwork(run))),
-          Setting.of(
+                          .orElse(run.getModel() != null ? "custom" : usualNetwork(run))));
+
+  public static final Setting<List<Integer>> INPUT =
+      add(
+          Setting.optional(
                   "model.input",
                   ModelFile.asInFile(
-                      custom(
+                      SettingType.of(
                               "channels, height and width, such as [1, 28, 28]",
                               Settings::shape,
+                              _ -> true,
                               Object::toString)
-                          .needing("model.network"),
+                          .suiting(Settings::fitsNetwork),
                       ModelFile::input),
                   "[1, 28, 28]; from data.columns or data.pictures",
                   "Shape of an image")
               .in("architecture.inputShape")
               .otherwise(
                   run ->
-                      ModelFile.input(run).or(() -> DataSettings.input(run)).orElse("[1, 28, 28]")),
-          Setting.of(
+                      ModelFile.input(run)
+                          .or(() -> DataSettings.input(run))
+                          .orElse(List.of(1, 28, 28))));
+
+  public static final Setting<Integer> CLASSES =
+      add(
+          Setting.optional(
                   "model.classes",
-                  ModelFile.asInFile(
-                      whole("a whole number of at least 1", 1, Integer.MAX_VALUE),
-                      ModelFile::classes),
+                  ModelFile.asInFile(atLeast(1), ModelFile::classes),
                   "10; from data.classes; 1 with data.target",
                   "Number of classes, at least 2; 1 to predict a number")
               .in("architecture.classes")
               .otherwise(
-                  run -> ModelFile.classes(run).or(() -> DataSettings.classes(run)).orElse("10")),
-          Setting.of(
+                  run -> ModelFile.classes(run).or(() -> DataSettings.classes(run)).orElse(10)));
+
+  public static final Setting<Loss> LOSS =
+      add(
+          Setting.optional(
                   "model.loss",
                   ModelFile.asInFile(
                       choice(
@@ -151,96 +171,149 @@ public final class Settings {
               .otherwise(
                   run ->
                       ModelFile.loss(run)
-                          .orElse(DataSettings.hasTarget(run) ? "squared-error" : "softmax")),
+                          .orElse(
+                              DataSettings.hasTarget(run)
+                                  ? Loss.SQUARED_ERROR
+                                  : Loss.SOFTMAX_CROSS_ENTROPY)));
+
+  public static final Setting<Integer> AGENTS =
+      add(
           Setting.of(
                   "agents.expected",
                   atLeast(1),
-                  "10",
+                  10,
                   "Round 0 opens when this many agents have joined")
               .in("participation.expectedAgents")
-              .alwaysShown(),
+              .alwaysShown());
+
+  public static final Setting<Number> PARTICIPANTS =
+      add(
           Setting.optional(
                   "agents.participants",
-                  custom(
+                  SettingType.<Number>of(
                           "a number of agents, or a fraction such as 0.1",
-                          Settings::participants,
+                          text ->
+                              text.contains(".")
+                                  ? (Number) Double.valueOf(text)
+                                  : Integer.valueOf(text),
+                          wanted -> wanted.doubleValue() > 0,
                           String::valueOf)
-                      .needing("agents.expected"),
+                      .storedAs(Settings::participants, String::valueOf),
                   "all",
                   "Agents that each round asks; every round draws them again")
-              .in("participation.participants"),
-          Setting.of(
+              .in("participation.participants"));
+
+  public static final Setting<Integer> AGENT_QUORUM =
+      add(
+          Setting.optional(
                   "agents.quorum",
                   atLeast(1),
                   "half of those asked",
                   "Updates that a round needs to close")
               .in("participation.quorum")
-              .otherwise(run -> String.valueOf((asked(run.getParticipation()) + 1) / 2)),
+              .otherwise(run -> (asked(run.getParticipation()) + 1) / 2));
+
+  public static final Setting<Long> DEADLINE =
+      add(
           Setting.of(
                   "agents.deadline",
                   duration(),
-                  "1m",
+                  MINUTE_MILLIS,
                   "After this time, a round closes without stragglers if it has its quorum")
-              .in("participation.deadlineMillis"),
+              .in("participation.deadlineMillis"));
+
+  public static final Setting<List<TrustedKey>> TRUSTED_KEYS =
+      add(
           Setting.optional(
                   "agents.trusted-keys",
-                  TrustedKeys.KIND,
+                  TrustedKeys.TYPE,
                   "anybody may join",
                   "The only agents that may take part, each with its public key")
-              .in("trustedKeys"),
-          Setting.of(
+              .in("trustedKeys"));
+
+  public static final Setting<Boolean> PRIVACY =
+      add(
+          Setting.optional(
                   "privacy",
-                  group(Privacy::new),
+                  group(_ -> new Privacy()),
                   "true with 'run start'",
                   "Whether nobody can read a single agent's update")
-              .otherwise(run -> "false"),
+              .otherwise(_ -> false));
+
+  public static final Setting<List<Partner>> PARTNERS =
+      add(
           Setting.optional(
               "privacy.partners",
               TrustedKeys.PARTNERS,
               "none",
-              "Organisations that take part with their agents"),
-          Setting.of(
+              "Organisations that take part with their agents"));
+
+  public static final Setting<List<String>> KEEPERS =
+      add(
+          Setting.optional(
                   "privacy.keepers",
-                  custom(
+                  SettingType.of(
                       "names of partners, such as [a, b, c]",
-                      (text, _) -> names(text),
-                      Settings::list),
+                      Settings::names,
+                      _ -> true,
+                      names -> String.join(", ", names)),
                   "all partners",
                   "Partners that run a keeper; an update stays secret as long as one is honest")
-              .otherwise(run -> partners(run).isEmpty() ? null : list(partners(run))),
+              .otherwise(run -> partners(run).isEmpty() ? null : partners(run)));
+
+  public static final Setting<Double> EPSILON =
+      add(
           Setting.optional(
-              EPSILON,
+              "privacy.epsilon",
               number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
               "none",
-              "Noise protects single records (differential privacy): 8 is usual, 1 is strict"),
+              "Noise protects single records (differential privacy): 8 is usual, 1 is strict"));
+
+  public static final Setting<Double> STATISTICS_EPSILON =
+      add(
           Setting.optional(
-              STATISTICS_EPSILON,
+              "privacy.statistics-epsilon",
               number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10),
               "set with --data",
-              "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"),
-          Setting.of(
+              "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"));
+
+  public static final Setting<Integer> PARTNER_QUORUM =
+      add(
+          Setting.optional(
                   "privacy.quorum",
                   atLeast(MIN_PARTNERS),
                   "all partners; two thirds with privacy.epsilon",
                   "Partners whose agents must contribute to a round")
-              .otherwise(Settings::quorum),
-          Setting.of(
-                  PATIENCE,
+              .otherwise(Settings::quorum));
+
+  public static final Setting<Long> PARTNER_PATIENCE =
+      add(
+          Setting.optional(
+                  "privacy.patience",
                   duration().orNone(),
                   "5m with privacy.epsilon and at least four partners",
                   "After this time, a quorum continues without the other partners")
               .in("privacy.patienceMillis")
-              .otherwise(Settings::patience),
-          Setting.of(
+              .otherwise(Settings::patience));
+
+  public static final Setting<Integer> LOCAL_STEPS =
+      add(
+          Setting.optional(
                   "training.local-steps",
                   atLeast(1),
                   "20",
                   "SGD steps of an agent in a round; by default 5 if the first layer is linear or"
                       + " unknown")
-              .otherwise(run -> beginsWithConvolution(run) ? "20" : "5"),
-          Setting.of("training.batch", atLeast(1), "20", "Samples per step")
-              .in("training.batchSize"),
-          Setting.of(
+              .otherwise(run -> beginsWithConvolution(run) ? 20 : 5));
+
+  public static final Setting<Integer> BATCH =
+      add(
+          Setting.of("training.batch", atLeast(1), 20, "Samples per step")
+              .in("training.batchSize"));
+
+  public static final Setting<Double> LEARNING_RATE =
+      add(
+          Setting.optional(
                   "training.learning-rate",
                   ABOVE_ZERO,
                   "0.1",
@@ -248,63 +321,91 @@ public final class Settings {
               .otherwise(
                   run ->
                       !DataSettings.hasTarget(run)
-                          ? "0.1"
-                          : DataSettings.haveRamps(run) ? "0.05" : "0.01"),
-          Setting.of(
+                          ? 0.1
+                          : DataSettings.haveRamps(run) ? 0.05 : 0.01));
+
+  public static final Setting<Double> LEARNING_RATE_DECAY =
+      add(
+          Setting.optional(
                   "training.learning-rate-decay",
                   FRACTION,
                   "0.980227",
                   "Factor on the step size from one round to the next; by default steps shrink to 0.005,"
                       + " or stay as they are if the first layer is linear or unknown, and there are no ramps")
-              .otherwise(Settings::learningRateDecay),
+              .otherwise(Settings::learningRateDecay));
+
+  public static final Setting<Double> WEIGHT_DECAY =
+      add(
           Setting.of(
               "training.weight-decay",
               number("a number from 0 to 1", x -> x >= 0 && x <= 1),
-              "0",
+              0.0,
               "Weights shrink by this times the step size per step, at most by a tenth per round;"
-                  + " --data chooses it for tables"),
-          Setting.of(
+                  + " --data chooses it for tables"));
+
+  public static final Setting<Boolean> CLASS_WEIGHTS =
+      add(
+          Setting.optional(
                   "training.class-weights",
                   choice(Map.of("true", true, "false", false)),
                   "false",
                   "Whether samples of rare classes count more; by default if data.shares are uneven")
-              .otherwise(run -> String.valueOf(DataSettings.areUneven(run))),
-          Setting.of(
+              .otherwise(run -> DataSettings.areUneven(run)));
+
+  public static final Setting<Double> RANGE =
+      add(
+          Setting.optional(
                   "privacy.range",
                   ABOVE_ZERO,
                   "16 x training.learning-rate; 1000 x with privacy.epsilon",
                   "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
               .otherwise(
                   run ->
-                      String.valueOf(
-                          (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
-                              * run.getTraining().getLearningRate())),
+                      (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
+                          * run.getTraining().getLearningRate()));
+
+  public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
+      add(
           Setting.of(
               "training.weights",
               choice(UpdateWeights.values()),
-              "equal",
-              "Whether all agents count the same in a round, or by their number of samples"),
-          Setting.of(
+              UpdateWeights.EQUAL,
+              "Whether all agents count the same in a round, or by their number of samples"));
+
+  public static final Setting<ServerOptimiser> SERVER_OPTIMISER =
+      add(
+          Setting.optional(
                   "training.server-optimiser",
                   choice(ServerOptimiser.values()),
                   "adam",
                   "How the server moves the model: plain adds the mean of a round's updates, the"
                       + " others also use earlier rounds; by default plain if the first layer is"
                       + " linear or unknown")
-              .otherwise(run -> beginsWithConvolution(run) ? "adam" : "plain"),
-          Setting.of(
+              .otherwise(
+                  run ->
+                      beginsWithConvolution(run) ? ServerOptimiser.ADAM : ServerOptimiser.PLAIN));
+
+  public static final Setting<Double> SERVER_LEARNING_RATE =
+      add(
+          Setting.optional(
                   "training.server-learning-rate",
                   ABOVE_ZERO,
                   "0.03",
                   "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.01"
                       + " for fine-tuning, 0.007 with dpsgd (tabular: 0.02)")
-              .otherwise(Settings::serverLearningRate),
+              .otherwise(Settings::serverLearningRate));
+
+  public static final Setting<Integer> EVALUATE_EVERY =
+      add(
           Setting.of(
               "evaluation.every",
               atLeast(1),
-              "5",
-              "Rounds between two evaluations; the last round is always evaluated"),
-          Setting.of(
+              5,
+              "Rounds between two evaluations; the last round is always evaluated"));
+
+  public static final Setting<EvaluationMode> EVALUATION_MODE =
+      add(
+          Setting.optional(
                   "evaluation.mode",
                   choice(EvaluationMode.values()),
                   "central; federated with an .npz model",
@@ -313,41 +414,62 @@ public final class Settings {
               .otherwise(
                   run ->
                       run.getPrivacy() != null || ImportedNetwork.isComputable(run)
-                          ? "central"
-                          : "federated"),
-          Setting.of(
+                          ? EvaluationMode.CENTRAL
+                          : EvaluationMode.FEDERATED));
+
+  public static final Setting<Integer> EVALUATION_PATIENCE =
+      add(
+          Setting.optional(
                   "evaluation.patience",
                   atLeast(0),
                   "15, or a fifth of the rounds; 0 if you give rounds or privacy.epsilon",
                   "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never")
-              .otherwise(_ -> "0"),
-          Setting.of(
+              .otherwise(_ -> 0));
+
+  public static final Setting<String> POLICY =
+      add(
+          Setting.optional(
                   "pruning.policy",
-                  custom(
-                      "a policy that 'coppice policies' lists",
-                      (text, run) -> text,
-                      String::valueOf),
+                  SettingType.text("a policy that 'coppice policies' lists"),
                   "prunefl; units in a private run, and for a table without --rounds (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
               .otherwise(_ -> PRUNEFL)
-              .alwaysShown(),
+              .alwaysShown());
+
+  public static final Setting<Integer> RECONFIGURE_EVERY =
+      add(
           Setting.of(
               "pruning.reconfigure-every",
               atLeast(1),
-              "25",
-              "Rounds between two mask decisions of prunefl; units cuts at once with 1, and ignores other values"),
+              25,
+              "Rounds between two mask decisions of prunefl; units cuts at once with 1, and ignores other values"));
+
+  public static final Setting<Double> MAX_DECREASE =
+      add(
           Setting.of(
               "pruning.max-decrease",
               number("a number from 0 to below 1", x -> x >= 0 && x < 1),
-              "0.3",
-              "Share of a layer's weights that a decision in round 0 may remove"),
+              0.3,
+              "Share of a layer's weights that a decision in round 0 may remove"));
+
+  public static final Setting<Double> HALF_LIFE =
+      add(
           Setting.of(
-              "pruning.half-life", ABOVE_ZERO, "10000", "Rounds after which that share has halved"),
+              "pruning.half-life",
+              ABOVE_ZERO,
+              10_000.0,
+              "Rounds after which that share has halved"));
+
+  public static final Setting<Double> MAX_DENSITY =
+      add(
           Setting.optional(
               "pruning.max-density",
               FRACTION,
               "none",
-              "Highest density that regrowing weights may reach"),
+              "Highest density that regrowing weights may reach"));
+
+  public static final Setting<Double> DENSITY =
+      add(
           Setting.optional(
                   "pruning.density",
                   FRACTION,
@@ -355,86 +477,113 @@ public final class Settings {
                   "Density that the policy aims for; with prunefl, max-density moves there by the"
                       + " last round")
               .in("pruning.targetDensity")
-              .otherwise(run -> run.getPruning().getPolicy().equals("surgeon") ? "0.6" : null),
-          Setting.of(
+              .otherwise(run -> run.getPruning().getPolicy().equals("surgeon") ? 0.6 : null));
+
+  public static final Setting<Double> TARGET_COST =
+      add(
+          Setting.optional(
                   "pruning.target-cost",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
                   "0.2 with --pruning units; 0.25 or 0.5 where units is the default",
                   "Cost of the final network as a share of the full one's: 0.2 is five times"
                       + " cheaper")
-              .otherwise(run -> run.getPruning().getPolicy().equals("units") ? "0.2" : null),
+              .otherwise(run -> run.getPruning().getPolicy().equals("units") ? 0.2 : null));
+
+  public static final Setting<Regrow> REGROW =
+      add(
           Setting.of(
               "pruning.regrow",
               choice(Regrow.values()),
-              "last-value",
-              "Where a regrown weight starts"),
+              Regrow.LAST_VALUE,
+              "Where a regrown weight starts"));
+
+  public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
+      add(
           Setting.of(
               "pruning.importance",
               choice(ImportanceRounds.values()),
-              "every-round",
-              "Rounds whose gradients a decision uses"),
-          Setting.of(
+              ImportanceRounds.EVERY_ROUND,
+              "Rounds whose gradients a decision uses"));
+
+  public static final Setting<Boolean> INITIAL_PRUNING =
+      add(
+          Setting.optional(
                   "pruning.initial",
-                  group(InitialPruning::new),
+                  group(Settings::initialPruning),
                   "true with prunefl in an open run, but not with data.target, or a pruned or .npz model",
                   "Whether one agent prunes the model on its own data before round 0")
               .in("initialPruning")
               .otherwise(
                   run ->
-                      String.valueOf(
-                          run.getPrivacy() == null
-                              && !DataSettings.hasTarget(run)
-                              && ImportedNetwork.isComputable(run)
-                              && ImportedNetwork.density(run) == 1
-                              && run.getPruning().getPolicy().equals(PRUNEFL))),
-          initial("samples", atLeast(1), "100 batches", "Number of samples that it trains on")
-              .otherwise(run -> String.valueOf(100L * run.getTraining().getBatchSize())),
-          initial(
-              "max-rounds", atLeast(1), "200", "Maximum number of local rounds, of ten steps each"),
-          initial(
-                  "evaluate-every",
+                      run.getPrivacy() == null
+                          && !DataSettings.hasTarget(run)
+                          && ImportedNetwork.isComputable(run)
+                          && ImportedNetwork.density(run) == 1
+                          && run.getPruning().getPolicy().equals(PRUNEFL)));
+
+  public static final Setting<Integer> INITIAL_SAMPLES =
+      add(
+          Setting.optional(
+                  "pruning.initial.samples",
                   atLeast(1),
-                  "evaluation.every",
-                  "Local rounds between two tests of the training accuracy, until it prunes")
-              .otherwise(run -> String.valueOf(run.getEvaluation().getEvery())),
-          initial(
-                  "decide-every",
+                  "100 batches",
+                  "Number of samples that it trains on")
+              .in("initialPruning.samples")
+              .otherwise(
+                  run ->
+                      Math.clamp(100L * run.getTraining().getBatchSize(), 1, Integer.MAX_VALUE)));
+
+  public static final Setting<Integer> INITIAL_MAX_ROUNDS =
+      add(
+          Setting.of(
+                  "pruning.initial.max-rounds",
+                  atLeast(1),
+                  200,
+                  "Maximum number of local rounds, of ten steps each")
+              .in("initialPruning.maxRounds"));
+
+  public static final Setting<Integer> INITIAL_DECIDE_EVERY =
+      add(
+          Setting.optional(
+                  "pruning.initial.decide-every",
                   atLeast(1),
                   "pruning.reconfigure-every; at most 5 with over a million weights",
                   "Local rounds between two decisions")
-              .otherwise(Settings::decideEvery),
-          initial(
-                  "start-accuracy",
-                  number("a number from 0 to 1", x -> x >= 0 && x <= 1),
-                  "1.5 / model.classes",
-                  "Training accuracy at which it starts to prune; unless 0, it must also clearly beat guessing")
-              .otherwise(
-                  run -> String.valueOf(Math.min(1, 1.5 / run.getArchitecture().getClasses()))),
-          initial(
-              "stable-tolerance",
-              number("a number of at least 0", x -> x >= 0),
-              "0.1",
-              "A decision is stable if it changes the density by at most this share"),
-          initial(
-              "stable-decisions",
-              atLeast(1),
-              "5",
-              "It ends after this many stable decisions in a row"),
-          initial("deadline", duration(), "1h", "Another agent is asked after this time")
-              .in("initialPruning.deadlineMillis"),
+              .in("initialPruning.decideEvery")
+              .otherwise(Settings::decideEvery));
+
+  public static final Setting<Long> INITIAL_DEADLINE =
+      add(
+          Setting.of(
+                  "pruning.initial.deadline",
+                  duration(),
+                  60 * MINUTE_MILLIS,
+                  "Another agent is asked after this time")
+              .in("initialPruning.deadlineMillis"));
+
+  public static final Setting<String> COST =
+      add(
           Setting.of(
                   "cost",
-                  Costs.KIND,
+                  Costs.TYPE,
                   "paper",
                   "Cost model of a round: how much time pruning a weight saves")
-              .alwaysShown(),
-          Setting.of(
+              .alwaysShown());
+
+  public static final Setting<TensorEncoding> DELTA_ENCODING =
+      add(
+          Setting.optional(
                   "encoding.delta",
-                  DELTA_ENCODING,
+                  DELTA_ENCODINGS,
                   "bfloat16; int32 in a private run",
                   "Encoding of updates if encoding.bits is 0")
-              .otherwise(run -> run.getPrivacy() == null ? "bfloat16" : "int32"),
-          Setting.of(
+              .otherwise(
+                  run ->
+                      run.getPrivacy() == null ? TensorEncoding.BFLOAT16 : TensorEncoding.INT32));
+
+  public static final Setting<TensorEncoding> AGGREGATE_ENCODING =
+      add(
+          Setting.optional(
                   "encoding.aggregate",
                   SIGNED_ENCODING,
                   "encoding.delta; float32 in a private run",
@@ -442,15 +591,21 @@ public final class Settings {
               .otherwise(
                   run ->
                       run.getPrivacy() == null
-                          ? SettingType.word(run.getEncoding().getDelta())
-                          : "float32"),
-          Setting.of(
-                  BITS,
+                          ? run.getEncoding().getDelta()
+                          : TensorEncoding.FLOAT32));
+
+  public static final Setting<Integer> BITS =
+      add(
+          Setting.optional(
+                  "encoding.bits",
                   choice(Map.of("0", 0, "4", 4, "8", 8)),
                   "8; 0 with another encoding, privacy.epsilon, batch norm, or an .npz model",
                   "Quantises updates and aggregates to so many bits, private updates to 16; 0: off")
-              .otherwise(Settings::bits),
-          Setting.of(
+              .otherwise(Settings::bits));
+
+  public static final Setting<TensorEncoding> IMPORTANCE_ENCODING =
+      add(
+          Setting.optional(
                   "encoding.importance",
                   choice(
                       TensorEncoding.FLOAT32,
@@ -464,49 +619,60 @@ public final class Settings {
               .otherwise(
                   run ->
                       run.getPrivacy() == null
-                          ? SettingType.word(run.getEncoding().getDelta())
-                          : "int64"),
+                          ? run.getEncoding().getDelta()
+                          : TensorEncoding.INT64));
+
+  public static final Setting<Double> IMPORTANCE_SHARE =
+      add(
           Setting.optional(
                   "encoding.importance-share",
                   FRACTION,
                   "all",
                   "Share of the importance that agents send, the largest first; for sparse-ufloat8")
-              .in("pruning.importanceShare"),
+              .in("pruning.importanceShare"));
+
+  public static final Setting<Boolean> CLIP =
+      add(
           Setting.of(
               "training.clip",
               choice(Map.of("true", true, "false", false)),
-              "false",
-              "Whether an open run shortens updates to the median length of their round"),
-          Setting.of(
-                  LONG_SUMS,
+              false,
+              "Whether an open run shortens updates to the median length of their round"));
+
+  public static final Setting<LongSums> LONG_SUMS =
+      add(
+          Setting.optional(
+                  "training.long-sums",
                   choice(LongSums.values()),
                   "take",
                   "Whether a sum that is far longer than those before is skipped; skip-later trusts the"
                       + " first under each mask. Private runs skip by default")
-              .otherwise(Settings::usualLongSums),
+              .otherwise(Settings::usualLongSums));
+
+  public static final Setting<Integer> CHECKPOINT_EVERY =
+      add(
           Setting.of(
               "checkpoint-every",
               atLeast(1),
-              "50",
-              "Rounds between two checkpoints besides those at new masks"),
+              50,
+              "Rounds between two checkpoints besides those at new masks"));
+
+  public static final Setting<Integer> SHARD_VALUES =
+      add(
           Setting.of(
               "shard-values",
               whole("a whole number from 1 to 4000000", 1, 4_000_000),
-              "65536",
+              65_536,
               "Values per shard"));
 
-  public static final List<Setting> ALL =
-      Stream.of(FIRST, DataSettings.all(), OTHERS).flatMap(settings -> settings).toList();
-
-  private static final Map<String, Setting> BY_KEY =
-      ALL.stream().collect(Collectors.toMap(Setting::key, setting -> setting));
+  public static final List<Setting<?>> ALL = List.copyOf(DECLARED);
 
   private Settings() {}
 
   /** Nobody knows how long the first sum is with noise, running statistics or a foreign network. */
-  private static String usualLongSums(TrainingRun run) {
+  private static LongSums usualLongSums(TrainingRun run) {
     if (run.getPrivacy() == null || RunDefinition.hasExactSums(run)) {
-      return "take";
+      return LongSums.TAKE;
     }
     boolean isKnown =
         !RunDefinition.hasDifferentialPrivacy(run)
@@ -514,7 +680,7 @@ public final class Settings {
             && has(
                 run,
                 network -> network.layout().tensors().stream().allMatch(t -> t.role().learned()));
-    return isKnown ? "skip" : "skip-later";
+    return isKnown ? LongSums.SKIP : LongSums.SKIP_LATER;
   }
 
   private static String usualNetwork(TrainingRun run) {
@@ -523,81 +689,86 @@ public final class Settings {
         : DataSettings.rows(run).isPresent() ? "mlp" : "lenet5";
   }
 
-  private static String serverLearningRate(TrainingRun run) {
+  private static double serverLearningRate(TrainingRun run) {
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       // Small steps suit noise, and the more so the wider the layers are.
-      return run.getArchitecture().getNetwork().equals("tabular") ? "0.02" : "0.007";
+      return run.getArchitecture().getNetwork().equals("tabular") ? 0.02 : 0.007;
     }
     // At 2, the model would swing forever around an optimum that agents reach within a round.
     return switch (run.getTraining().getServerOptimiser()) {
-      case ADAM -> "0.03";
-      case MOMENTUM -> "1";
-      case PLAIN -> DataSettings.haveRamps(run) ? "1.5" : "1";
+      case ADAM -> 0.03;
+      case MOMENTUM -> 1;
+      case PLAIN -> DataSettings.haveRamps(run) ? 1.5 : 1;
     };
   }
 
   /** Other algorithms, and scripts with networks of their own, may send values of any scale. */
-  private static String bits(TrainingRun run) {
+  private static int bits(TrainingRun run) {
     boolean suits =
         Algorithm.of(run).name().equals(Algorithm.byDefault(false).name())
             && has(
                 run, network -> DefinitionValidator.againstBits(run, network.layout()).isEmpty());
-    return suits ? "8" : "0";
+    return suits ? 8 : 0;
   }
 
   /** The last steps are small, so that agents with different data agree. */
-  private static String learningRateDecay(TrainingRun run) {
+  private static double learningRateDecay(TrainingRun run) {
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
     double decay =
         beginsWithConvolution(run) || DataSettings.haveRamps(run)
             ? Math.pow(share, 1.0 / run.getRounds())
             : 1;
-    return String.valueOf(Math.round(decay * 1e6) / 1e6);
+    return Math.round(decay * 1e6) / 1e6;
   }
 
   /** All agents wait for the one that prunes, and the steps of a large network take long. */
-  private static String decideEvery(TrainingRun run) {
+  private static int decideEvery(TrainingRun run) {
     int every = run.getPruning().getReconfigureEvery();
     boolean isLarge = has(run, network -> network.layout().prunableSize() > 1_000_000);
-    return String.valueOf(isLarge ? Math.min(every, 5) : every);
+    return isLarge ? Math.min(every, 5) : every;
   }
 
-  private static Setting initial(String name, SettingType kind, String byDefault, String about) {
-    String field = Setting.of(name, kind, byDefault, about).field();
-    return Setting.of("pruning.initial." + name, kind, byDefault, about)
-        .in("initialPruning." + field);
+  private static <T> Setting<T> add(Setting<T> setting) {
+    DECLARED.add(setting);
+    return setting;
+  }
+
+  /**
+   * It starts once it clearly beats guessing, and ends after five decisions that change the density
+   * by at most a tenth.
+   */
+  private static InitialPruning initialPruning(TrainingRun run) {
+    InitialPruning initial = new InitialPruning();
+    initial.setEvaluateEvery(run.getEvaluation().getEvery());
+    initial.setStartAccuracy(Math.min(1, 1.5 / run.getArchitecture().getClasses()));
+    initial.setStableTolerance(0.1);
+    initial.setStableDecisions(5);
+    return initial;
   }
 
   /** Whether a definition has a group of settings. */
-  private static SettingType group(Supplier<?> group) {
-    return new SettingType(
-        "true or false",
-        (text, run) ->
-            Map.of("true", Optional.of(group.get()), "false", Optional.empty()).get(text),
-        value -> true,
-        value -> "true");
+  private static SettingType<Boolean> group(Function<TrainingRun, ?> group) {
+    return SettingType.<Boolean>of(
+            "true or false", Map.of("true", true, "false", false)::get, _ -> true, String::valueOf)
+        .storedAs((isOn, run) -> isOn ? group.apply(run) : Optional.empty(), _ -> "true");
   }
 
   /** The sorted names in a text such as {@code [b, a]}. */
-  public static List<String> names(String text) {
+  private static List<String> names(String text) {
     return Arrays.stream(text.replaceAll("[\\[\\]]", "").split("[,\\s]+")).sorted().toList();
   }
 
-  private static String list(Object names) {
-    return String.join(", ", ((List<?>) names).stream().map(String::valueOf).toList());
-  }
-
-  private static String quorum(TrainingRun run) {
+  private static int quorum(TrainingRun run) {
     int all = partners(run).size();
     int needed = RunDefinition.hasDifferentialPrivacy(run) ? Math.ceilDiv(2 * all, 3) : all;
-    return String.valueOf(Math.max(MIN_PARTNERS, needed));
+    return Math.max(MIN_PARTNERS, needed);
   }
 
-  private static String patience(TrainingRun run) {
+  private static Long patience(TrainingRun run) {
     boolean hasSpare =
         RunDefinition.hasDifferentialPrivacy(run)
             && run.getPrivacy().getQuorum() < partners(run).size();
-    return hasSpare ? "5m" : null;
+    return hasSpare ? 5 * MINUTE_MILLIS : null;
   }
 
   private static List<String> partners(TrainingRun run) {
@@ -606,11 +777,11 @@ public final class Settings {
         : run.getPrivacy().getPartners().stream().map(Partner::getName).toList();
   }
 
-  private static SettingType algorithms() {
-    return new SettingType(
+  private static SettingType<String> algorithms() {
+    return SettingType.of(
         "one of " + String.join(", ", Algorithm.all().stream().map(Algorithm::name).toList()),
-        (text, run) -> text,
-        name -> Algorithm.find((String) name).isPresent(),
+        text -> text,
+        name -> Algorithm.find(name).isPresent(),
         String::valueOf);
   }
 
@@ -619,12 +790,13 @@ public final class Settings {
   }
 
   /** Imported networks have other names. */
-  private static SettingType networks() {
-    return new SettingType(
-        "one of " + String.join(", ", Architecture.networks()) + ", " + MobileNet.NAME,
-        (text, run) -> !choosesNetwork(run) || Architecture.networks().contains(text) ? text : null,
-        name -> !((String) name).isBlank(),
-        String::valueOf);
+  private static SettingType<String> networks() {
+    return SettingType.<String>of(
+            "one of " + String.join(", ", Architecture.networks()) + ", " + MobileNet.NAME,
+            text -> text,
+            name -> !name.isBlank(),
+            name -> name)
+        .suiting((name, run) -> !choosesNetwork(run) || Architecture.networks().contains(name));
   }
 
   /** Lets a definition say how its data are scaled, also if they are not. */
@@ -632,24 +804,25 @@ public final class Settings {
     DataSettings.completeScaling(run);
   }
 
-  public static Optional<Setting> find(String key) {
-    return Optional.ofNullable(BY_KEY.get(key));
+  public static Optional<Setting<?>> find(String key) {
+    return ALL.stream().filter(setting -> setting.key().equals(key)).findFirst();
   }
 
-  private static List<Integer> shape(String text, TrainingRun run) {
+  private static List<Integer> shape(String text) {
     List<Integer> shape =
         Arrays.stream(text.replaceAll("[\\[\\]]", "").split("[,x]"))
             .map(number -> Integer.valueOf(number.strip()))
             .toList();
-    if (shape.size() != 3 || shape.stream().anyMatch(n -> n < 1 || n > 65_536)) {
-      return null;
-    }
+    return shape.size() == 3 && shape.stream().allMatch(n -> n >= 1 && n <= 65_536) ? shape : null;
+  }
+
+  private static boolean fitsNetwork(List<Integer> shape, TrainingRun run) {
     if (choosesNetwork(run)) {
       // Throws an exception that says why if the network does not fit.
       new Architecture(
           run.getArchitecture().getNetwork(), shape.get(0), shape.get(1), shape.get(2), 2);
     }
-    return shape;
+    return true;
   }
 
   /** Number of agents that a round asks. */
@@ -659,13 +832,10 @@ public final class Settings {
         : participation.getParticipants();
   }
 
-  private static Long participants(String text, TrainingRun run) {
+  private static Integer participants(Number wanted, TrainingRun run) {
     int agents = run.getParticipation().getExpectedAgents();
-    boolean fraction = text.contains(".");
-    double wanted = Double.parseDouble(text);
-    boolean allowed =
-        wanted > 0 && wanted <= (fraction ? 1 : agents) && (fraction || wanted % 1 == 0);
-    return allowed ? (Long) (long) Math.ceil(fraction ? wanted * agents : wanted) : null;
+    double count = wanted instanceof Double share ? Math.ceil(share * agents) : wanted.intValue();
+    return count <= agents ? (Integer) (int) count : null;
   }
 
   /**

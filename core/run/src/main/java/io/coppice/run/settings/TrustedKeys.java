@@ -2,6 +2,7 @@ package io.coppice.run.settings;
 
 import static java.util.stream.Collectors.joining;
 
+import io.coppice.run.SettingType;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.keys.KeyFileException;
@@ -20,25 +21,23 @@ final class TrustedKeys {
   /** The name of a file. Lists have spaces or brackets. */
   private static final String FILE = "([^\\s\\[]+)";
 
-  static final SettingType KIND =
-      SettingType.custom(
+  static final SettingType<List<TrustedKey>> TYPE =
+      SettingType.<List<TrustedKey>>of(
               "a file, or a list of agent ids, each with its public key",
-              (text, run) -> read(text),
-              value -> ((List<?>) value).size() + " keys")
+              TrustedKeys::read,
+              _ -> true,
+              keys -> keys.size() + " keys")
           .orFile(FILE);
 
-  static final SettingType PARTNERS =
-      SettingType.custom(
+  static final SettingType<List<Partner>> PARTNERS =
+      SettingType.<List<Partner>>of(
               "a file, or a list of partners, each with its public key",
-              (text, run) ->
+              text ->
                   read(text).stream()
                       .map(partner -> new Partner(partner.getAgentId(), partner.getPublicKey()))
                       .toList(),
-              value ->
-                  ((List<?>) value)
-                      .stream()
-                          .map(partner -> ((Partner) partner).getName())
-                          .collect(joining(", ")))
+              _ -> true,
+              partners -> partners.stream().map(Partner::getName).collect(joining(", ")))
           .orFile(FILE);
 
   private TrustedKeys() {}

@@ -232,7 +232,7 @@ public record RunStatus(
         .formatted(
             run.definition().getPrivacy().getQuorum(),
             run.partners().size(),
-            Settings.find(Settings.PATIENCE).orElseThrow().text(run.definition()).orElseThrow());
+            Settings.PARTNER_PATIENCE.text(run.definition()).orElseThrow());
   }
 
   private static String start(RunView run) {

@@ -27,7 +27,7 @@ class DefinitionValidatorTest {
     TrainingRun.Builder bent = Definitions.run("run");
     bend.accept(bent);
     assertThat(DefinitionValidator.problems(bent.build()))
-        .extracting(Problem::key)
+        .extracting(problem -> problem.setting().key())
         .containsExactly(key);
   }
 

@@ -2,9 +2,11 @@ package io.coppice.run.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.run.Setting;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -19,8 +21,10 @@ class QuorumDefaultsTest {
         .build();
   }
 
-  private static String usual(String key, TrainingRun run) {
-    return Settings.find(key).orElseThrow().fallback().apply(run);
+  private static <T> String usual(Setting<T> setting, TrainingRun run) {
+    return Optional.ofNullable(setting.fallback().apply(run))
+        .map(setting.type().writer())
+        .orElse(null);
   }
 
   @ParameterizedTest
@@ -28,9 +32,9 @@ class QuorumDefaultsTest {
   void onlyNoiseAndAFourthPartnerAllowOutages(
       int partners, boolean hasNoise, int quorum, String patience) {
     TrainingRun run = hasNoise ? Partners.withNoise(run(partners), 8) : run(partners);
-    assertThat(usual("privacy.quorum", run)).isEqualTo("" + quorum);
+    assertThat(usual(Settings.PARTNER_QUORUM, run)).isEqualTo("" + quorum);
     run.getPrivacy().setQuorum(quorum);
-    assertThat(usual(Settings.PATIENCE, run)).isEqualTo(patience);
+    assertThat(usual(Settings.PARTNER_PATIENCE, run)).isEqualTo(patience);
   }
 
   @Test
@@ -38,6 +42,6 @@ class QuorumDefaultsTest {
     TrainingRun run = run(5);
     run.getPrivacy().setPatienceMillis(1L);
     assertThat(DefinitionValidator.problems(run))
-        .anyMatch(problem -> problem.key().equals(Settings.PATIENCE));
+        .anyMatch(problem -> problem.setting().equals(Settings.PARTNER_PATIENCE));
   }
 }

@@ -9,7 +9,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Scores;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ class PersonalisationTest {
 
   private final RunDefinition run =
       RunDefinition.of(
-          new RunDraft()
+          new Overrides()
               .set("model.network=logistic")
               .set("data.classes=[ill, well]")
               .set("data.columns=[{name: a, kind: number}, {name: b, kind: number}]")

@@ -9,8 +9,10 @@ import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
@@ -33,22 +35,24 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
   }
 
   @Override
-  public List<Choice> defaults() {
+  public List<Choice<?>> defaults() {
     return withOneStep(
-        new Choice("rounds", "50", "more rounds need more noise"),
-        new Choice("pruning.policy", "none", "pruning costs accuracy under noise"));
+        new Choice<>(Settings.ROUNDS, 50, "more rounds need more noise"),
+        new Choice<>(Settings.POLICY, "none", "pruning costs accuracy under noise"));
   }
 
-  static List<Choice> withOneStep(Choice... own) {
+  static List<Choice<?>> withOneStep(Choice<?>... own) {
     return Stream.concat(
             Stream.of(own),
             Stream.of(
-                new Choice("training.local-steps", "1", "a round is one step on all records"),
-                new Choice("training.batch", "1", "each record is limited by itself"),
-                new Choice("training.learning-rate", "0.1", "the most that a record adds"),
-                new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
-                new Choice(
-                    "training.server-optimiser", "adam", "it averages the noise over rounds")))
+                new Choice<>(Settings.LOCAL_STEPS, 1, "a round is one step on all records"),
+                new Choice<>(Settings.BATCH, 1, "each record is limited by itself"),
+                new Choice<>(Settings.LEARNING_RATE, 0.1, "the most that a record adds"),
+                new Choice<>(Settings.LEARNING_RATE_DECAY, 1.0, "the server sets the step size"),
+                new Choice<>(
+                    Settings.SERVER_OPTIMISER,
+                    ServerOptimiser.ADAM,
+                    "it averages the noise over rounds")))
         .toList();
   }
 
@@ -62,38 +66,39 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
   public void check(RunDefinition defined, Problems problems) {
     super.check(defined, problems);
     if (!defined.hasDifferentialPrivacy()) {
-      problems.expect(false, "algorithm", "Algorithm %s needs privacy.epsilon, such as 8.", name());
+      problems.expect(
+          false, Settings.ALGORITHM, "Algorithm %s needs privacy.epsilon, such as 8.", name());
       return;
     }
     TrainingRun run = defined.definition();
     LocalTraining training = run.getTraining();
     problems.expect(
         training.getLocalSteps() == 1,
-        "training.local-steps",
+        Settings.LOCAL_STEPS,
         "With privacy.epsilon, a second step would see the records before there is noise; leave"
             + " training.local-steps out.");
     checkSteps(run, problems);
     // Versions that do not know epsilon stay away from a run with one sample per round.
     problems.expect(
         training.getBatchSize() == 1,
-        "training.batch",
+        Settings.BATCH,
         "With privacy.epsilon, agents use all records, one at a time; leave training.batch out.");
     problems.expect(
         defined.upload() == DecisionUpload.NOTHING,
-        "pruning.policy",
+        Settings.POLICY,
         "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, iterative"
             + " or snip.",
         run.getPruning().getPolicy());
     problems.expect(
         defined.layout().tensors().stream().allMatch(tensor -> tensor.role().learned()),
-        "model.network",
+        Settings.NETWORK,
         "Batch normalisation mixes records, so privacy.epsilon rules it out; use a network with"
             + " layer or group normalisation, or without any.");
     double rate = training.getLearningRate();
     double range = run.getPrivacy().getRange() / rate;
     problems.expect(
         rate >= 0.001 && rate <= 10 && range >= 1 && range <= 100_000,
-        "training.learning-rate",
+        Settings.LEARNING_RATE,
         "With privacy.epsilon, training.learning-rate must be from 0.001 to 10, and privacy.range"
             + " 1 to 100,000 times as large; leave both out.");
   }
@@ -101,7 +106,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
   void checkSteps(TrainingRun run, Problems problems) {
     problems.expect(
         run.getTraining().getWeightDecay() == 0,
-        "training.weight-decay",
+        Settings.WEIGHT_DECAY,
         "With privacy.epsilon, an update has only the gradients of records; leave"
             + " training.weight-decay out.");
   }

@@ -5,6 +5,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
@@ -29,11 +30,11 @@ public final class TableDpSgd extends DpSgd {
   }
 
   @Override
-  public List<Choice> defaults() {
+  public List<Choice<?>> defaults() {
     return withOneStep(
-        new Choice("rounds", "50", "more rounds need more noise"),
-        new Choice("training.server-learning-rate", "0.05", "the usual change of a weight"),
-        new Choice("training.weight-decay", "0.15", "it lets the model forget noise"));
+        new Choice<>(Settings.ROUNDS, 50, "more rounds need more noise"),
+        new Choice<>(Settings.SERVER_LEARNING_RATE, 0.05, "the usual change of a weight"),
+        new Choice<>(Settings.WEIGHT_DECAY, 0.15, "it lets the model forget noise"));
   }
 
   @Override
@@ -46,7 +47,7 @@ public final class TableDpSgd extends DpSgd {
     problems.expect(
         run.getTraining().getServerOptimiser() == ServerOptimiser.ADAM
             && run.getLoss() != Loss.BCE_WITH_LOGITS,
-        "algorithm",
+        Settings.ALGORITHM,
         "Algorithm %s has its own optimiser and loss; leave out training.server-optimiser and"
             + " model.loss, or set algorithm to dpsgd.",
         NAME);

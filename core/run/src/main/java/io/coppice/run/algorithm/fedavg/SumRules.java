@@ -1,8 +1,9 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.run.Problems;
+import io.coppice.run.SettingType;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.settings.SettingType;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
@@ -29,7 +30,7 @@ final class SumRules {
     long samples = (long) training.getLocalSteps() * training.getBatchSize();
     rules.expect(
         samples >= DisclosureLimits.MIN_SAMPLES,
-        "training.local-steps",
+        Settings.LOCAL_STEPS,
         "training.local-steps times training.batch is %d; in a private run it must be at least %d,"
             + " or the sum could show single samples.",
         samples,
@@ -39,13 +40,13 @@ final class SumRules {
     ServerOptimiser optimiser = training.getServerOptimiser();
     rules.expect(
         optimiser == ServerOptimiser.PLAIN || Settings.beginsWithConvolution(run),
-        "training.server-optimiser",
+        Settings.SERVER_OPTIMISER,
         "training.server-optimiser is %s; in a private run it must be plain if the network's first"
             + " layer is linear, or sums could show single samples.",
         SettingType.word(optimiser));
     rules.expect(
         rate <= training.getBatchSize() / MIN_BATCH,
-        "training.batch",
+        Settings.BATCH,
         "training.batch is %d; in a private run it must be at least %.0f times"
             + " training.learning-rate, or the sum could show single samples.",
         training.getBatchSize(),
@@ -55,7 +56,7 @@ final class SumRules {
         !training.getClassWeights()
             || shares.isEmpty()
             || Collections.max(shares) <= DisclosureLimits.MAX_UNEVEN * Collections.min(shares),
-        "data.shares",
+        DataSettings.SHARES,
         "data.shares goes from %.3g to %.3g; in a private run with training.class-weights, no class may"
             + " be more than %.0f times as frequent as another, or the sum could show samples of a"
             + " rare one.",

@@ -32,7 +32,10 @@ import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.ServerOptimiser;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -73,15 +76,19 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public List<Choice> defaults() {
+  public List<Choice<?>> defaults() {
     return List.of(
-        new Choice(
-            "pruning.policy", Surgeon.NAME, "one round cuts channels; one more solves the head"),
-        new Choice("agents.deadline", "1h", "each agent reads all its images in a round"),
-        new Choice("training.server-optimiser", "plain", "there are no gradient steps"),
-        new Choice("training.class-weights", "false", "every image counts the same"),
-        new Choice("encoding.delta", "int64", "sums are exact"),
-        new Choice("encoding.aggregate", "int64", "sums are exact"));
+        new Choice<>(
+            Settings.POLICY, Surgeon.NAME, "one round cuts channels; one more solves the head"),
+        new Choice<>(
+            Settings.DEADLINE,
+            Duration.ofHours(1).toMillis(),
+            "each agent reads all its images in a round"),
+        new Choice<>(
+            Settings.SERVER_OPTIMISER, ServerOptimiser.PLAIN, "there are no gradient steps"),
+        new Choice<>(Settings.CLASS_WEIGHTS, false, "every image counts the same"),
+        new Choice<>(Settings.DELTA_ENCODING, TensorEncoding.INT64, "sums are exact"),
+        new Choice<>(Settings.AGGREGATE_ENCODING, TensorEncoding.INT64, "sums are exact"));
   }
 
   @Override
@@ -110,18 +117,18 @@ public final class Solve extends NetworkAlgorithm {
     int rounds = rounds(run).orElseThrow();
     problems.expect(
         run.getRounds() == rounds,
-        "rounds",
+        Settings.ROUNDS,
         "rounds is %d, but algorithm solve needs %d; leave it out. " + OTHERWISE,
         run.getRounds(),
         rounds);
     problems.expect(
         hasOwnMasks(defined),
-        "pruning.policy",
+        Settings.POLICY,
         "pruning.policy is %s; with algorithm solve it must be surgeon or none. " + OTHERWISE,
         run.getPruning().getPolicy());
     problems.expect(
         defined.hasExactSums(),
-        "encoding.aggregate",
+        Settings.AGGREGATE_ENCODING,
         "Algorithm solve needs int64; leave the encodings out.");
     problems.expect(
         defined.momentsPerParameter() == 0

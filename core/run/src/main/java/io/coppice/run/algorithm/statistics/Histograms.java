@@ -12,6 +12,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
@@ -78,7 +79,7 @@ public final class Histograms extends SumAlgorithm {
     super.check(run, problems);
     problems.expect(
         run.hasDifferentialPrivacy(),
-        "algorithm",
+        Settings.ALGORITHM,
         "Algorithm histograms needs privacy.epsilon, such as 2.");
     Statistics.checkColumns(run, problems);
   }

@@ -14,6 +14,7 @@ import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
@@ -83,7 +84,7 @@ public final class Statistics extends SumAlgorithm {
     int columns = run.dataSpec().columns().size();
     problems.expect(
         columns >= 1 && columns <= StatisticsQuery.MAX_COLUMNS,
-        "data.columns",
+        DataSettings.COLUMNS,
         "Statistics need a table with 1 to %,d columns, not %,d.",
         StatisticsQuery.MAX_COLUMNS,
         columns);

@@ -35,7 +35,8 @@ class SumRulesTest {
   @MethodSource("cases")
   void refusesWhatCouldShowSamples(JsonNode given) {
     assertThat(
-            DefinitionValidator.refusals(definition(given)).stream().map(problem -> problem.key()))
+            DefinitionValidator.refusals(definition(given)).stream()
+                .map(problem -> problem.setting().key()))
         .as(given.get("name").asText())
         .containsExactlyElementsOf(
             given.get("faults").valueStream().map(JsonNode::asText).toList());

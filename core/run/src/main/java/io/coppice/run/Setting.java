@@ -1,4 +1,4 @@
-package io.coppice.run.settings;
+package io.coppice.run;
 
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -6,7 +6,6 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Pattern;
-import org.apache.avro.Schema;
 import org.apache.avro.generic.IndexedRecord;
 
 /**
@@ -14,30 +13,30 @@ import org.apache.avro.generic.IndexedRecord;
  *
  * @param key name in files and options, such as {@code training.batch}
  * @param field path in {@link TrainingRun}, such as {@code training.batchSize}
- * @param kind the allowed values
+ * @param type the allowed values
  * @param byDefault the default for people, in words
- * @param fallback the default as text, which may depend on earlier settings; null leaves the field
- *     unset
+ * @param fallback the default, which may depend on earlier settings; null leaves the field unset
  * @param about one sentence about its meaning
  * @param isAlwaysShown whether descriptions of a run show it even with its default value
  */
-public record Setting(
+public record Setting<T>(
     String key,
     String field,
-    SettingType kind,
+    SettingType<T> type,
     String byDefault,
-    Function<TrainingRun, String> fallback,
+    Function<TrainingRun, T> fallback,
     String about,
     boolean isAlwaysShown) {
 
   /** A setting with a fixed default, whose field has the same name. */
-  static Setting of(String key, SettingType kind, String byDefault, String about) {
-    return new Setting(key, camelCase(key), kind, byDefault, run -> byDefault, about, false);
+  public static <T> Setting<T> of(String key, SettingType<T> type, T byDefault, String about) {
+    return optional(key, type, type.writer().apply(byDefault), about).otherwise(_ -> byDefault);
   }
 
-  /** A setting that has no value unless it is given. */
-  static Setting optional(String key, SettingType kind, String byDefault, String about) {
-    return of(key, kind, byDefault, about).otherwise(run -> null);
+  /** A setting that has no value unless it is given, or gets one from {@link #otherwise}. */
+  public static <T> Setting<T> optional(
+      String key, SettingType<T> type, String byDefault, String about) {
+    return new Setting<>(key, camelCase(key), type, byDefault, _ -> null, about, false);
   }
 
   private static String camelCase(String key) {
@@ -47,17 +46,17 @@ public record Setting(
   }
 
   /** Sets another field name. */
-  Setting in(String otherField) {
-    return new Setting(key, otherField, kind, byDefault, fallback, about, isAlwaysShown);
+  public Setting<T> in(String otherField) {
+    return new Setting<>(key, otherField, type, byDefault, fallback, about, isAlwaysShown);
   }
 
   /** Sets a default that depends on earlier settings; null leaves the field unset. */
-  Setting otherwise(Function<TrainingRun, String> dependent) {
-    return new Setting(key, field, kind, byDefault, dependent, about, isAlwaysShown);
+  public Setting<T> otherwise(Function<TrainingRun, T> dependent) {
+    return new Setting<>(key, field, type, byDefault, dependent, about, isAlwaysShown);
   }
 
-  Setting alwaysShown() {
-    return new Setting(key, field, kind, byDefault, fallback, about, true);
+  public Setting<T> alwaysShown() {
+    return new Setting<>(key, field, type, byDefault, fallback, about, true);
   }
 
   /** The value in a definition; empty if unset. */
@@ -69,7 +68,7 @@ public record Setting(
   public Optional<String> text(TrainingRun run) {
     return value(run)
         .filter(value -> !value.equals(List.of()) && !value.equals(""))
-        .map(kind.writer());
+        .map(type.field().writer());
   }
 
   /**
@@ -79,19 +78,28 @@ public record Setting(
    */
   public boolean set(TrainingRun run, Object value) {
     Optional<IndexedRecord> parent = parent(run);
-    parent.ifPresent(
-        record -> {
-          Schema.Field target = record.getSchema().getField(name());
-          boolean isInt = value instanceof Long && !accepts(target.schema(), Schema.Type.LONG);
-          record.put(target.pos(), isInt ? Integer.valueOf(Math.toIntExact((long) value)) : value);
-        });
+    parent.ifPresent(record -> record.put(record.getSchema().getField(name()).pos(), value));
     return parent.isPresent();
   }
 
-  private static boolean accepts(Schema schema, Schema.Type type) {
-    return schema.isUnion()
-        ? schema.getTypes().stream().anyMatch(branch -> branch.getType() == type)
-        : schema.getType() == type;
+  /** Whether a definition has this value. Null stands for an unset field. */
+  public boolean is(TrainingRun run, T value) {
+    return text(run).equals(Optional.ofNullable(value).map(type.writer()));
+  }
+
+  /** Whether a definition has a value that differs from the {@link #fallback}. */
+  public boolean isChanged(TrainingRun run) {
+    return text(run).isPresent() && !is(run, fallback.apply(run));
+  }
+
+  /** Whether the key is a group's name, such as {@code training}, or lies inside that group. */
+  public boolean isIn(String group) {
+    return key.equals(group) || key.startsWith(group + ".");
+  }
+
+  @Override
+  public String toString() {
+    return key;
   }
 
   private String name() {

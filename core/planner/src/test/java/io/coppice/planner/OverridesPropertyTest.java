@@ -4,9 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
-import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
@@ -20,7 +21,7 @@ import net.jqwik.api.Property;
 /**
  * A definition that is accepted here is never refused later. Errors name the line that is wrong.
  */
-class RunDraftPropertyTest {
+class OverridesPropertyTest {
 
   /** Every word is right. */
   private static final Set<String> ANY_WORD =
@@ -29,7 +30,7 @@ class RunDraftPropertyTest {
   private static final Path FILE = Path.of("run.yaml");
 
   private static TrainingRun run(RandomFile file) {
-    return new RunDraft().file(file.text(), FILE).complete().build();
+    return new Overrides().file(file.text(), FILE).complete().build();
   }
 
   @Property(tries = 400)
@@ -45,16 +46,19 @@ class RunDraftPropertyTest {
     assertThat(SettingsText.difference(run, run(file))).isEmpty();
   }
 
+  private static <T> String rewritten(SettingType<T> type, String text) {
+    return type.writer().apply(type.parser().apply(text));
+  }
+
   /** A setting reads every value that it writes. */
   @Property(tries = 100)
   void readsEveryValueAsWritten(@ForAll long seed) {
     TrainingRun run = run(RandomFile.valid(new Random(seed)));
-    for (Setting setting : Settings.ALL) {
+    for (Setting<?> setting : Settings.ALL) {
       Optional<String> text = setting.text(run);
       if (text.isPresent()
           && !setting.key().matches("agents.trusted-keys|pruning.initial|cost|data\\..*")) {
-        Object read = setting.kind().reader().apply(text.get(), run);
-        assertThat(setting.kind().writer().apply(read)).isEqualTo(text.get());
+        assertThat(rewritten(setting.type(), text.get())).isEqualTo(text.get());
       }
     }
   }
@@ -63,7 +67,7 @@ class RunDraftPropertyTest {
   void namesThePlaceOfEveryMistake(@ForAll long seed) {
     Random random = new Random(seed);
     RandomFile file = RandomFile.valid(random);
-    Setting setting;
+    Setting<?> setting;
     do {
       setting = Settings.ALL.get(random.nextInt(Settings.ALL.size()));
     } while (ANY_WORD.contains(setting.key()));

@@ -1,11 +1,9 @@
-package io.coppice.host;
+package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.planner.RunDraft;
 import io.coppice.schemas.TrainingRun;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,10 +19,10 @@ class CoalitionDefaultsTest {
     "agents.deadline=1m, 1"
   })
   void deadlineSuitsAThinLinkUnlessItWasChosen(String settings, int minutes) {
-    RunDraft draft = new RunDraft().open().set("pruning.policy=none");
+    Overrides draft = new Overrides().set("pruning.policy=none");
     Stream.of(settings.split(" ")).forEach(draft::set);
-    TrainingRun run = draft.complete().setRunId("thin").setCreatedAt(Instant.EPOCH).build();
-    CoalitionDefaults.fitDeadline(draft, run);
+    TrainingRun run =
+        Plans.define(draft, Facts.of(Purpose.EXPERIMENT).with(LocalPartners.of(0, null)));
     assertThat(Duration.ofMillis(run.getParticipation().getDeadlineMillis())).hasMinutes(minutes);
   }
 }

@@ -1,26 +1,26 @@
-package io.coppice.host;
+package io.coppice.planner;
 
 import static io.coppice.run.privacy.GaussianAccountant.DELTA;
 import static io.coppice.run.privacy.GaussianAccountant.epsilon;
 import static io.coppice.run.privacy.GaussianAccountant.muSquared;
+import static io.coppice.run.settings.Settings.EPSILON;
+import static io.coppice.run.settings.Settings.PRIVACY;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.learning.data.Notation;
-import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
-import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalDouble;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -34,7 +34,7 @@ import java.util.stream.Stream;
  * @param command what the operator has typed after {@code coppice}, for the ways on
  * @param withoutNoise the same for a run without noise, which cannot continue one with noise
  */
-record NoiseChoice(
+public record NoiseChoice(
     Map<String, NoiseTerms> partners,
     int keepers,
     List<String> command,
@@ -50,27 +50,35 @@ record NoiseChoice(
 
   private static final double AMPLE = 2000;
 
+  private static NoiseChoice of(Facts facts, int keepers) {
+    return new NoiseChoice(
+        facts.members().map(Facts.Members::terms).orElse(Map.of()),
+        keepers,
+        facts.request().command(),
+        facts.request().withoutNoise());
+  }
+
   /**
-   * A copy of a draft with an epsilon, if a partner requires one and the operator has given none.
+   * Chooses an epsilon, if a partner or the series requires one and the operator has given none.
    *
-   * @param people in the data of all partners, if the operator knows that
-   * @param inherited the epsilon of the run that this one continues
    * @throws UserError with the ways on, if no run with noise would be useful or affordable
    */
-  RunDraft applyTo(
-      RunDraft draft,
-      Optional<Integer> people,
-      OptionalDouble inherited,
-      Consumer<Diagnostic> notes) {
+  static void choose(RunDraft draft) {
+    if (!draft.is(PRIVACY, false)) {
+      of(draft.facts(), CoalitionDefaults.keepers(draft).size()).applyTo(draft);
+    }
+  }
+
+  private void applyTo(RunDraft draft) {
     List<String> requiring = names(terms -> terms.need() != Need.OPTIONAL);
-    if (draft.text(Settings.EPSILON).isPresent() || !draft.isPrivate()) {
-      if (draft.isPrivate() && !draft.hasDifferentialPrivacy() && !requiring.isEmpty()) {
-        notes.accept(
+    if (draft.given().has(EPSILON)) {
+      if (!draft.hasDifferentialPrivacy() && !requiring.isEmpty()) {
+        draft.tell(
             Diagnostic.info(
                 "The owners of %s require differential privacy, so each is asked for an exception.",
                 listed(requiring)));
       }
-      return draft;
+      return;
     }
     List<String> unanswered = names(terms -> terms.need() == Need.UNANSWERED);
     if (!unanswered.isEmpty()) {
@@ -79,9 +87,21 @@ record NoiseChoice(
               + " 'coppice join' in a terminal, then repeat this command.",
           listed(unanswered));
     }
+    Optional<Double> inherited =
+        draft
+            .facts()
+            .previous()
+            .map(previous -> previous.latest().definition())
+            .filter(RunDefinition::hasDifferentialPrivacy)
+            .map(
+                run ->
+                    run.getPrivacy().getStatisticsEpsilon() == null
+                        ? run.getPrivacy().getEpsilon()
+                        : NoiseDefaults.totalEpsilon(run));
     if (requiring.isEmpty() && inherited.isEmpty()) {
-      return draft;
+      return;
     }
+    Optional<Integer> people = draft.facts().request().people();
     double epsilon = inherited.orElseGet(() -> forPeople(people));
     if (runsLeft(epsilon) < 1) {
       throw stop(
@@ -89,43 +109,57 @@ record NoiseChoice(
               .formatted(listed(names(terms -> runsLeft(terms, epsilon) < 1)), text(epsilon)),
           epsilon);
     }
-    if (inherited.isPresent()) {
-      return draft;
+    draft.choose(
+        EPSILON,
+        epsilon,
+        inherited.isPresent() ? "as in the earlier run" : "a part of the smallest budget");
+    if (inherited.isEmpty()) {
+      Failures.throwIf(people.flatMap(count -> tooFew(count, epsilon)), why -> stop(why, epsilon));
+      draft.tell(
+          Diagnostic.info(
+              "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all.",
+              listed(requiring),
+              requiring.size() == 1 ? "requires" : "require",
+              text(epsilon),
+              Figures.count(minPeople(USEFUL, epsilon))));
     }
-    people.ifPresent(count -> checkPeople(count, epsilon));
-    notes.accept(
-        Diagnostic.info(
-            "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all.",
-            listed(requiring),
-            requiring.size() == 1 ? "requires" : "require",
-            text(epsilon),
-            Figures.count(leastPeople(USEFUL, epsilon))));
-    return draft.orElse("privacy", "true").option("--epsilon", Settings.EPSILON, text(epsilon));
   }
 
   /** A quarter of the smallest budget, or half of it for few people. */
   private double forPeople(Optional<Integer> people) {
     double quarter = Math.max(MIN_EPSILON, epsilonOf(muSquared(smallestLimit()) / 4));
     double half = Math.max(MIN_EPSILON, epsilonOf(muSquared(smallestLimit()) / 2));
-    boolean areFew = people.filter(count -> count < leastPeople(AMPLE, quarter)).isPresent();
+    boolean areFew = people.filter(count -> count < minPeople(AMPLE, quarter)).isPresent();
     return areFew && runsLeft(half) >= 1 ? half : quarter;
   }
 
   /**
-   * @throws UserError with the ways on, if the noise would drown so few people
+   * Refuses a run whose noise would drown the people that the histograms have counted. An operator
+   * who gives epsilon or their number gets only a warning.
    */
-  void checkPeople(long people, double epsilon) {
-    Failures.throwIf(tooFew(people, epsilon), why -> stop(why, epsilon));
-  }
-
-  /** The same as a warning, for an epsilon that the operator has given. */
-  void warnOfPeople(long people, double epsilon, Consumer<Diagnostic> notes) {
-    tooFew(people, epsilon)
-        .ifPresent(why -> notes.accept(Diagnostic.warning("too-few-for-noise", why)));
+  static void checkCountedPeople(RunDraft draft, TrainingRun run, boolean isEpsilonGiven) {
+    Facts facts = draft.facts();
+    if (facts.histograms().isEmpty()) {
+      return;
+    }
+    NoiseChoice choice = of(facts, run.getPrivacy().getKeepers().size());
+    double epsilon = NoiseDefaults.totalEpsilon(run);
+    Optional<String> tooFew = choice.tooFew(facts.histograms().get().people(), epsilon);
+    if (!isEpsilonGiven && facts.request().people().isEmpty()) {
+      Failures.throwIf(
+          tooFew,
+          why ->
+              choice.after(muSquared(run.getPrivacy().getStatisticsEpsilon())).stop(why, epsilon));
+    }
+    String refusal =
+        facts.simulation().isPresent()
+            ? " 'coppice run start' would refuse this run, unless you insist with --epsilon."
+            : "";
+    tooFew.ifPresent(why -> draft.tell(Diagnostic.warning("too-few-for-noise", why + refusal)));
   }
 
   private Optional<String> tooFew(long people, double epsilon) {
-    long least = leastPeople(USEFUL, epsilon);
+    long least = minPeople(USEFUL, epsilon);
     return Optional.of(
             "About %s people are too few for a useful model with epsilon %s, which needs about %s."
                 .formatted(Figures.count(people), text(epsilon), Figures.count(least)))
@@ -133,7 +167,7 @@ record NoiseChoice(
   }
 
   /** Rounded to two digits, because it is an estimate. */
-  private long leastPeople(double perDeviation, double epsilon) {
+  private long minPeople(double perDeviation, double epsilon) {
     double people = perDeviation * Math.sqrt(keepers / muSquared(epsilon));
     return Math.round(Double.parseDouble(Notation.plain(people, 2)));
   }
@@ -145,7 +179,7 @@ record NoiseChoice(
     if (rest >= MIN_EPSILON) {
       lines.add(
           "* With noise, and all of the remaining budget. That needs about %s people:"
-              .formatted(Figures.count(leastPeople(USEFUL, rest))));
+              .formatted(Figures.count(minPeople(USEFUL, rest))));
       lines.add("    " + line(command, text(rest)));
     }
     if (rest < wanted) {
@@ -166,7 +200,7 @@ record NoiseChoice(
   }
 
   /** The same terms after a run that every partner has paid, such as statistics. */
-  NoiseChoice after(double muSquared) {
+  private NoiseChoice after(double muSquared) {
     Map<String, NoiseTerms> later = new TreeMap<>(partners);
     later.replaceAll(
         (_, own) ->
@@ -175,7 +209,11 @@ record NoiseChoice(
   }
 
   /** How many runs with an epsilon the partners' budgets allow, in a sentence. */
-  String allowance(double epsilon) {
+  public static String allowance(Facts facts, double epsilon) {
+    return of(facts, 0).allowance(epsilon);
+  }
+
+  private String allowance(double epsilon) {
     long runs = runsLeft(epsilon);
     if (partners.isEmpty()) {
       return "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one."

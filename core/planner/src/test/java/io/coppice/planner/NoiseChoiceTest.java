@@ -1,19 +1,20 @@
-package io.coppice.host;
+package io.coppice.planner;
 
 import static io.coppice.run.privacy.GaussianAccountant.muSquared;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.Signatures;
+import java.security.KeyPair;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalDouble;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,25 +22,33 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class NoiseChoiceTest {
 
+  private static final KeyPair KEY = Signatures.newKeyPair();
+
   private final Map<String, NoiseTerms> terms =
       new TreeMap<>(
           Map.of("plant", new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true)));
   private final List<Diagnostic> notes = new ArrayList<>();
-  private final RunDraft draft = new RunDraft().orElse("privacy", "true");
+  private final Overrides draft = new Overrides();
 
   private void clinic(Need need, double limit, double spent) {
     terms.put("clinic", NoiseTerms.parse(new NoiseTerms(need, limit, spent, false).text()).get());
   }
 
-  private NoiseChoice choice() {
-    return new NoiseChoice(terms, 3, List.of("run", "start", "my file"), List.of("run", "start"));
+  private Facts facts(Integer people) {
+    Facts.Members local = LocalPartners.of(3, _ -> KEY);
+    return Facts.of(
+            Purpose.OPERATOR,
+            new Facts.Request(
+                Optional.ofNullable(people),
+                List.of("run", "start", "my file"),
+                List.of("run", "start")))
+        .with(new Facts.Members(local.partners(), local.agents(), List.of(), terms));
   }
 
   private String epsilon(Integer people) {
-    return choice()
-        .applyTo(draft, Optional.ofNullable(people), OptionalDouble.empty(), notes::add)
-        .text(Settings.EPSILON)
-        .orElse("no noise");
+    Plan plan = RunPlanner.plan(draft, facts(people));
+    notes.addAll(plan.diagnostics());
+    return Settings.EPSILON.text(plan.definition()).orElse("no noise");
   }
 
   @ParameterizedTest
@@ -50,7 +59,8 @@ class NoiseChoiceTest {
     clinic(Need.REQUIRED, limit, 0);
     assertThat(epsilon(people)).isEqualTo(epsilon);
     assertThat(notes).singleElement().asString().contains("because clinic requires it");
-    assertThat(choice().allowance(Double.parseDouble(epsilon))).contains(runs + " runs");
+    assertThat(NoiseChoice.allowance(facts(null), Double.parseDouble(epsilon)))
+        .contains(runs + " runs");
   }
 
   @Test
@@ -72,12 +82,17 @@ class NoiseChoiceTest {
         .hasMessageContainingAll(
             "The privacy budget of clinic", "raise its limit", "--epsilon 3.5", "--epsilon none")
         .hasMessageNotContaining("remaining budget");
+    RunDefinition earlier =
+        RunDefinition.of(Plans.define(draft.with(Settings.EPSILON, 2.0), facts(null)), 0);
     assertThatThrownBy(
-            () -> choice().applyTo(draft, Optional.empty(), OptionalDouble.of(2), notes::add))
+            () ->
+                Plans.define(
+                    draft, facts(null).with(Plans.after(earlier).previous().orElseThrow())))
         .hasMessageContaining("--epsilon 2");
     draft.set("privacy.epsilon=2");
     assertThat(epsilon(null)).isEqualTo("2");
-    assertThat(choice().allowance(2)).contains("exceeds the privacy budget of clinic");
+    assertThat(NoiseChoice.allowance(facts(null), 2))
+        .contains("exceeds the privacy budget of clinic");
   }
 
   @Test

@@ -18,7 +18,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
-import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Architecture;
@@ -48,7 +47,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Reads what users write about a run. Every mistake gets a sentence. */
-class RunDraftTest {
+class OverridesTest {
 
   @TempDir private Path temporary;
 
@@ -57,12 +56,12 @@ class RunDraftTest {
   }
 
   private static TrainingRun run(String text, Path file) {
-    return new RunDraft().file(text, file).complete().build();
+    return new Overrides().file(text, file).complete().build();
   }
 
   @Test
   void everySettingHasADefault() {
-    TrainingRun run = new RunDraft().complete().build();
+    TrainingRun run = new Overrides().complete().build();
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getParticipation().getQuorum()).isEqualTo(5);
     assertThat(run.getInitialPruning().getSamples()).isEqualTo(2000);
@@ -141,37 +140,37 @@ class RunDraftTest {
 
   @Test
   void optionsOverrideTheFile() {
-    RunDraft draft =
-        new RunDraft()
+    Overrides draft =
+        new Overrides()
             .file("{rounds: 7, training: {batch: 3}}", Path.of("f"))
             .set("training.batch = 4")
-            .option("--rounds", "rounds", "9");
+            .option("--rounds", Settings.ROUNDS, "9");
     TrainingRun run = draft.complete().build();
     assertThat(run.getRounds()).isEqualTo(9);
     assertThat(run.getTraining().getBatchSize()).isEqualTo(4);
-    assertThatThrownBy(() -> draft.option("--rounds", "rounds", "0").complete())
+    assertThatThrownBy(() -> draft.option("--rounds", Settings.ROUNDS, "0").complete())
         .hasMessage("--rounds is 0; it must be a whole number of at least 1.");
-    assertThatThrownBy(() -> new RunDraft().set("rounds"))
+    assertThatThrownBy(() -> new Overrides().set("rounds"))
         .hasMessage("--set is 'rounds'; it must be KEY=VALUE, such as training.batch=20.");
   }
 
   @Test
   void newPolicyDropsUnusedSettings() {
-    RunDraft draft = new RunDraft().set("pruning.max-density=0.5").set("pruning.density=0.1");
+    Overrides draft = new Overrides().set("pruning.max-density=0.5").set("pruning.density=0.1");
     assertThat(draft.complete().getPruning().getTargetDensity()).isEqualTo(0.1);
     TrainingRun snip = draft.withPolicy("snip").complete().build();
     assertThat(snip.getPruning().getMaxDensity()).isNull();
     assertThat(snip.getPruning().getTargetDensity()).isEqualTo(0.1);
     assertThat(snip.getInitialPruning()).isNull();
     assertThat(draft.withPolicy("none").complete().getPruning().getTargetDensity()).isNull();
-    RunDraft aim = new RunDraft().set("pruning.density=0.1").withPolicy("prunefl");
+    Overrides aim = new Overrides().set("pruning.density=0.1").withPolicy("prunefl");
     assertThat(aim.complete().getPruning().getTargetDensity()).isEqualTo(0.1);
   }
 
   @Test
   void privateRunsOnlyNeedPartners() {
     KeyPair key = Signatures.newKeyPair();
-    RunDraft draft = LocalPartners.join(new RunDraft().set("privacy=true"), name -> key);
+    Overrides draft = LocalPartners.join(new Overrides().set("privacy=true"), name -> key);
     assertThat(draft.complete().build().getPrivacy().getPartners()).hasSize(3);
   }
 
@@ -258,11 +257,11 @@ class RunDraftTest {
   @Test
   void namesUnreadableFiles() throws IOException {
     Path none = temporary.resolve("none.yaml");
-    assertThatThrownBy(() -> new RunDraft().file(none))
+    assertThatThrownBy(() -> new Overrides().file(none))
         .hasMessage("--file: There is no file %s.", none);
     Path binary = temporary.resolve("binary");
     Files.write(binary, new byte[] {(byte) 0xff, (byte) 0xfe, 0});
-    assertThatThrownBy(() -> new RunDraft().file(binary))
+    assertThatThrownBy(() -> new Overrides().file(binary))
         .hasMessage("--file: %s is not text in UTF-8.", binary);
   }
 
@@ -304,26 +303,32 @@ class RunDraftTest {
 
   @Test
   void readsTheWeightsThatTheDefinitionNames() {
-    RunDraft draft = new RunDraft().set("model.file=" + NETWORKS.resolve("mlp_table.onnx"));
+    Overrides draft = new Overrides().set("model.file=" + NETWORKS.resolve("mlp_table.onnx"));
     TrainingRun run = draft.complete().build();
-    List<CheckpointShard> shards = draft.weights(run).apply(3);
+    List<CheckpointShard> shards =
+        RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT)).weights(run).apply(3);
     assertThat(shards).hasSize(1);
     assertThat(shards.getFirst().getValueCount()).isEqualTo(2951);
 
     run.getModel().getTensors().get(2).setSha256(ByteBuffer.allocate(32));
-    assertThatThrownBy(() -> draft.weights(run).apply(3))
+    assertThatThrownBy(
+            () -> RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT)).weights(run).apply(3))
         .hasMessage(
             "The initial values of 2.weight in run draft differ from those in the definition.");
-    assertThat(new RunDraft().weights(run("{}")).apply(3)).isEmpty();
+    assertThat(
+            RunPlanner.plan(new Overrides(), Facts.of(Purpose.EXPERIMENT))
+                .weights(run("{}"))
+                .apply(3))
+        .isEmpty();
   }
 
   /** Settings, agents and policies ask for the layers again and again. */
   @Test
   void graphOfANetworkIsReadOnce() {
     Path file = NETWORKS.resolve("mlp_table.onnx");
-    Setting setting = Settings.find("model.file").orElseThrow();
+
     ModelDefinition read =
-        (ModelDefinition) setting.kind().reader().apply(file.toString(), new TrainingRun());
+        (ModelDefinition) Settings.FILE.type().field().resolver().apply(file, new TrainingRun());
     assertThat(ImportedNetwork.layers(read).orElseThrow())
         .isSameAs(ImportedNetwork.layers(read).orElseThrow());
 
@@ -367,7 +372,7 @@ class RunDraftTest {
 
   @Test
   void weightsAloneDefineANetworkWithoutLayers() {
-    RunDraft draft = new RunDraft().set("model.file=src/test/resources/gru.npz");
+    Overrides draft = new Overrides().set("model.file=src/test/resources/gru.npz");
     TrainingRun run = draft.complete().build();
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture().getNetwork()).isEqualTo("custom");
@@ -378,7 +383,12 @@ class RunDraftTest {
         .extracting(ParameterTensor::layer)
         .containsExactly("gru.weight_ih_l0", "gru.weight_hh_l0", "head");
     assertThat(definition.layout().find("norm", Role.RUNNING_VARIANCE)).isPresent();
-    assertThat(draft.weights(run).apply(1).getFirst().getValueCount())
+    assertThat(
+            RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT))
+                .weights(run)
+                .apply(1)
+                .getFirst()
+                .getValueCount())
         .isEqualTo(definition.layout().size());
     assertThatThrownBy(definition::architecture)
         .hasMessage(

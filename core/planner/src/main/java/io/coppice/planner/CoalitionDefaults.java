@@ -1,0 +1,149 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.DEADLINE;
+import static io.coppice.run.settings.Settings.KEEPERS;
+import static io.coppice.run.settings.Settings.PARTNERS;
+import static io.coppice.run.settings.Settings.PARTNER_PATIENCE;
+import static io.coppice.run.settings.Settings.PARTNER_QUORUM;
+import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.ShardKind;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/** Settings of a run that follow from the partners of a coalition. */
+final class CoalitionDefaults {
+
+  /** Of a large coalition. Each further one adds noise, and halts the run while it is away. */
+  private static final int USUAL_KEEPERS = 3;
+
+  /** 64 kbit/s. */
+  private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;
+
+  private CoalitionDefaults() {}
+
+  /**
+   * Names all partners and their agents in a private run, unless the user does.
+   *
+   * @throws UserError if too few partners have joined yet
+   */
+  static void choosePartners(RunDraft draft) {
+    Facts.Members members = draft.facts().members().orElse(null);
+    if (members == null
+        || !draft.isPrivate()
+        || draft.given().has(TRUSTED_KEYS)
+        || (members.partners().isEmpty() && members.missing().isEmpty())) {
+      return;
+    }
+    String missing = String.join(", ", members.missing());
+    if (members.partners().size() < Settings.MIN_PARTNERS) {
+      throw UserError.notYet(
+          "A private run needs %d partners, and %d have joined: %s.",
+          Settings.MIN_PARTNERS,
+          members.partners().size(),
+          missing.isEmpty() ? "invite more" : "wait for " + missing);
+    }
+    if (!missing.isEmpty()) {
+      draft.tell(
+          Diagnostic.warning(
+              "partners-not-joined",
+              "These partners are left out, because they have not joined yet: %s.",
+              missing));
+    }
+    draft.choose(PARTNERS, members.partners(), "all who have joined");
+    draft.choose(TRUSTED_KEYS, members.agents(), "one for each partner");
+    if (!draft.isDecided(AGENTS)) {
+      draft.choose(AGENTS, members.agents().size(), "one for each partner");
+    }
+    if (!keepers(draft).containsAll(members.names())) {
+      chooseKeepers(draft, members.partners().size());
+    }
+  }
+
+  private static void chooseKeepers(RunDraft draft, int all) {
+    boolean hasNoise = draft.hasDifferentialPrivacy();
+    draft.choose(KEEPERS, keepers(draft), "each round waits for every keeper");
+    draft.choose(
+        PARTNER_QUORUM,
+        hasNoise ? Math.max(Settings.MIN_PARTNERS, Math.ceilDiv(all, 2)) : all,
+        hasNoise ? "half of the partners" : "all partners, because there is no noise");
+    int quorum = draft.get(PARTNER_QUORUM).orElseThrow();
+    if (!hasNoise && quorum != all) {
+      throw UserError.badInput(
+          "%s is %s; without privacy.epsilon it must be %d, because not all partners have a keeper.",
+          PARTNER_QUORUM, quorum, all);
+    }
+    draft.tell(
+        Diagnostic.info(
+            "The keepers are %s; the other owners agree once to rely on them.",
+            String.join(", ", keepers(draft))));
+    draft.tell(
+        Diagnostic.info(
+            "Each round waits for all keepers: choose partners that stay online, with %s.",
+            KEEPERS));
+    draft.tell(
+        hasNoise
+            ? Diagnostic.info("A round needs %s of %d partners.", quorum, all)
+            : Diagnostic.info(
+                "A round needs all %d partners. With privacy.epsilon, some may be away.", all));
+  }
+
+  static List<String> keepers(RunDraft draft) {
+    return draft
+        .get(KEEPERS)
+        .orElseGet(
+            () ->
+                usualKeepers(
+                    draft.facts().members().map(Facts.Members::names).orElse(List.of()),
+                    draft.facts().previous().map(Facts.Previous::latest)));
+  }
+
+  /** A series keeps its keepers, because owners have agreed to them. */
+  private static List<String> usualKeepers(List<String> partners, Optional<RunDefinition> earlier) {
+    return earlier
+        .filter(run -> run.keepers().size() < run.partners().size())
+        .map(run -> partners.stream().filter(run.keepers()::contains).toList())
+        .filter(staying -> staying.size() >= DefinitionValidator.MIN_KEEPERS)
+        .orElse(
+            partners.size() > DefinitionValidator.MAX_KEEPERS
+                ? partners.subList(0, USUAL_KEEPERS)
+                : partners);
+  }
+
+  /**
+   * Gives a run whose deadline nobody has chosen twice the time of its transfers on a thin link, up
+   * to an hour. That costs little: a round closes as soon as all have answered.
+   */
+  static void chooseDeadlines(RunDraft draft) {
+    if (draft.facts().members().isEmpty()
+        || draft.isDecided(DEADLINE)
+        || draft.content(DEADLINE).isPresent()) {
+      return;
+    }
+    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).build(), 0);
+    long bytes =
+        2 * bytes(run, ShardKind.DELTA)
+            + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
+    long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
+    if (minutes > 1 && run.algorithm().trainsNetwork() && !DEADLINE.isChanged(run.definition())) {
+      long millis = Duration.ofMinutes(minutes).toMillis();
+      draft.choose(DEADLINE, millis, "twice the time of the transfers at 64 kbit/s");
+      run.patience()
+          .filter(usual -> usual.toMinutes() < minutes)
+          .ifPresent(
+              _ -> draft.choose(PARTNER_PATIENCE, millis, "a keeper uploads as much as an agent"));
+    }
+  }
+
+  private static long bytes(RunDefinition run, ShardKind kind) {
+    return LogTensors.encoding(run.encoding(kind)).mostBytes(run.layout().size());
+  }
+}

@@ -1,0 +1,199 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.DataSettings.COLUMNS;
+import static io.coppice.run.settings.Settings.ALGORITHM;
+import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
+import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.PRIVACY;
+import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
+
+import io.coppice.common.Failures;
+import io.coppice.run.Choice;
+import io.coppice.run.LogData;
+import io.coppice.run.Problem;
+import io.coppice.run.Setting;
+import io.coppice.run.algorithm.solve.Solve;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.privacy.Voucher;
+import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.Architecture;
+import io.coppice.schemas.Encodings;
+import io.coppice.schemas.Evaluation;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.SignatureRule;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.TrustedRecords;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Writes the values of a draft into a definition, and checks it. It chooses nothing. Mistakes are
+ * thrown as a {@link UserError} with one line each.
+ */
+record DefinitionBuilder(RunDraft draft) {
+
+  static {
+    TrustedRecords.register();
+  }
+
+  /** The valid definition, without id and time. */
+  TrainingRun build() {
+    TrainingRun run = fill(Settings.ALL);
+    MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
+    refuse(
+        draft
+            .given()
+            .enabled()
+            .filter(policy::ignores)
+            .map(
+                setting ->
+                    new Problem(
+                        setting,
+                        "pruning.policy %s does not use %s.".formatted(policy.name(), setting)))
+            .toList());
+    checkSteps();
+    Settings.completeScaling(run);
+    schedule(run, policy);
+    refuse(DefinitionValidator.problems(run));
+    refuse(DefinitionValidator.refusals(run));
+    if (run.getPrivacy() != null) {
+      // Readers leave this out: they read definitions often, and keepers check every voucher.
+      Failures.throwIf(
+          Voucher.fault(run, draft.facts().today()),
+          fault -> error(TRUSTED_KEYS, TRUSTED_KEYS + ": " + fault));
+    }
+    return TrainingRun.newBuilder(run).build();
+  }
+
+  /** An unchecked definition with the settings that precede one in {@link Settings#ALL}. */
+  TrainingRun before(Setting<?> end) {
+    return fill(Settings.ALL.subList(0, Settings.ALL.indexOf(end)));
+  }
+
+  private TrainingRun fill(List<Setting<?>> settings) {
+    TrainingRun run = new TrainingRun();
+    run.setRunId("draft");
+    run.setCreatedAt(Instant.EPOCH);
+    run.setSignatures(SignatureRule.REQUIRED);
+    run.setArchitecture(new Architecture());
+    run.setTraining(new LocalTraining());
+    run.setParticipation(new Participation());
+    run.setPruning(new PruningPolicy());
+    run.setEvaluation(new Evaluation());
+    run.setEncoding(new Encodings());
+    // Columns that were written by hand, or by an earlier version, have no ramps.
+    boolean wantsRamps = draft.given().has(COLUMNS) && draft.is(NETWORK, "tabular");
+    run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
+    run.getPruning()
+        .setPolicy(
+            draft
+                .get(POLICY)
+                .or(() -> draft.ofAlgorithm(POLICY).map(Choice::value))
+                .orElse(null)); // rounds may depend on it
+    settings.stream()
+        .filter(setting -> !setting.isIn("data"))
+        .forEach(setting -> fill(setting, run));
+    return run;
+  }
+
+  private <T> void fill(Setting<T> setting, TrainingRun run) {
+    Object content =
+        draft
+            .content(setting)
+            .orElseGet(
+                () -> {
+                  T value =
+                      draft.isDecided(setting)
+                          ? draft.get(setting).orElse(null)
+                          : draft
+                              .ofAlgorithm(setting)
+                              .map(Choice::value)
+                              .orElseGet(() -> setting.fallback().apply(run));
+                  return value == null ? null : resolve(setting, value, run);
+                });
+    if (content != null && !setting.set(run, content) && draft.given().has(setting)) {
+      throw error(
+          setting,
+          setting
+              + (setting.isIn(PRIVACY.key())
+                  ? " needs a private run, which has keepers; use --privacy."
+                  : " has no effect: the run has no initial pruning."));
+    }
+  }
+
+  private <T> Object resolve(Setting<T> setting, T value, TrainingRun run) {
+    try {
+      Object content = setting.type().field().resolver().apply(value, run);
+      if (content != null) {
+        return content instanceof Optional<?> optional ? optional.orElse(null) : content;
+      }
+    } catch (NumberFormatException _) {
+      // The allowed values say enough.
+    } catch (IllegalArgumentException | IllegalStateException e) {
+      throw error(setting, setting + ": " + e.getMessage());
+    }
+    throw Overrides.error(List.of(draft.given().refusal(setting)));
+  }
+
+  /** Gradient steps and a solved head rule each other out. */
+  private void checkSteps() {
+    for (Setting<?> setting : Settings.ALL) {
+      if (draft.solves() && setting.isIn("training") && draft.given().has(setting)) {
+        throw error(
+            setting,
+            "Algorithm solve takes no gradient steps; leave %s out. %s"
+                .formatted(draft.given().name(setting), Solve.OTHERWISE));
+      }
+    }
+    if (!draft.solves() && Pretrained.isSolved(draft) && !Pretrained.hasNewHead(draft)) {
+      throw error(
+          ALGORITHM,
+          "Gradient steps would ruin the solved head of model.file; leave algorithm out.");
+    }
+  }
+
+  /** Lets the policy check the settings and plan its decisions. */
+  private void schedule(TrainingRun run, MaskPolicy policy) {
+    try {
+      draft.facts().rival().ifPresent(finished -> policy.inherits().apply(finished, run));
+      policy.check(run);
+      run.getPruning().setDecisions(policy.schedule(run));
+      checkPatience(run, policy);
+    } catch (IllegalArgumentException e) {
+      throw error(POLICY, POLICY + ": " + e.getMessage());
+    }
+  }
+
+  /** A run that is still pruning does not end early: its model would be too large. */
+  private void checkPatience(TrainingRun run, MaskPolicy policy) {
+    int patience = draft.given().get(EVALUATION_PATIENCE).orElse(0);
+    int left = run.getRounds() - 1 - policy.lastPruning(run);
+    if (patience > 0 && patience >= left) {
+      String why =
+          left > 1
+              ? "; it must be less than the number of rounds after the last pruning, " + left
+              : ", but with these settings policy %s prunes until the last round; leave it out"
+                  .formatted(policy.name());
+      throw error(EVALUATION_PATIENCE, "%s is %d%s.".formatted(EVALUATION_PATIENCE, patience, why));
+    }
+  }
+
+  private void refuse(List<Problem> problems) {
+    if (!problems.isEmpty()) {
+      throw Overrides.error(
+          problems.stream()
+              .map(problem -> draft.given().place(problem.setting()) + problem.sentence())
+              .toList());
+    }
+  }
+
+  private UserError error(Setting<?> setting, String sentence) {
+    return Overrides.error(List.of(draft.given().place(setting) + sentence));
+  }
+}

@@ -1,0 +1,169 @@
+package io.coppice.planner;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.Inheritance;
+import io.coppice.run.relay.NoiseTerms;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.TrustedKey;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What the {@link RunPlanner} knows besides the user's settings. Commands gather these facts, and
+ * choose nothing themselves.
+ *
+ * @param today in UTC; vouchers must still hold then
+ * @param members empty without a coalition
+ * @param sums empty until the {@linkplain Plan#statistics statistics} have run
+ * @param simulation empty unless one process plays all agents
+ * @param rival the finished run of a comparison, whose density or mask a policy takes over
+ */
+public record Facts(
+    Purpose purpose,
+    LocalDate today,
+    Request request,
+    Optional<Data> data,
+    Optional<Members> members,
+    Optional<Previous> previous,
+    Optional<Sums> sums,
+    Optional<Simulation> simulation,
+    Optional<Inheritance.Source> rival) {
+
+  /**
+   * What the operator has typed.
+   *
+   * @param people in the data of all partners, roughly
+   * @param command the words after {@code coppice}, so that a refusal can show them with a change
+   * @param withoutNoise the same for a run without noise, which cannot continue one with noise
+   */
+  public record Request(
+      Optional<Integer> people, List<String> command, List<String> withoutNoise) {}
+
+  /**
+   * The operator's own samples.
+   *
+   * @param own as the network takes them ({@link DataDefaults#shaped})
+   * @param proposed the preprocessing that they suggest
+   */
+  public record Data(Dataset own, DataSpec proposed) {}
+
+  /**
+   * The partners of a coalition.
+   *
+   * @param partners those who have joined, sorted by name
+   * @param agents theirs, sorted by id
+   * @param missing the names of those who are only invited
+   * @param terms by name, of those who have told theirs
+   */
+  public record Members(
+      List<Partner> partners,
+      List<TrustedKey> agents,
+      List<String> missing,
+      Map<String, NoiseTerms> terms) {
+    List<String> names() {
+      return partners.stream().map(Partner::getName).toList();
+    }
+  }
+
+  /**
+   * The series that a run continues.
+   *
+   * @param latest gives the settings, even if its model is skipped: its privacy must not get lost
+   * @param source gives the model, which has this mask after the round of the link
+   * @param classes in the newest data; unknown ones are added, unless the user names all
+   */
+  public record Previous(
+      RunDefinition latest,
+      RunDefinition source,
+      EarlierRound link,
+      Mask mask,
+      List<String> classes) {
+
+    /** Says why the model cannot continue. */
+    public UserError misfit(IllegalArgumentException why) {
+      return UserError.badInput(
+          why,
+          "The model of run %s does not fit (%s): start without --from.",
+          source.id(),
+          why.getMessage());
+    }
+  }
+
+  /** The result of the statistics of all agents. */
+  public sealed interface Sums {
+    record Exact(TableStatistics statistics) implements Sums {}
+
+    record Noisy(NoisyHistograms.Result histograms) implements Sums {}
+
+    /**
+     * @param why a sentence for the operator
+     */
+    record Failed(String why) implements Sums {}
+  }
+
+  /** No facts yet, except the date. */
+  public static Facts of(Purpose purpose) {
+    return of(purpose, new Request(Optional.empty(), List.of(), List.of()));
+  }
+
+  public static Facts of(Purpose purpose, Request request) {
+    return new Facts(
+        purpose,
+        LocalDate.now(ZoneOffset.UTC),
+        request,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  public Facts with(Data known) {
+    return new Facts(
+        purpose, today, request, Optional.of(known), members, previous, sums, simulation, rival);
+  }
+
+  public Facts with(Members known) {
+    return new Facts(
+        purpose, today, request, data, Optional.of(known), previous, sums, simulation, rival);
+  }
+
+  public Facts with(Previous known) {
+    return new Facts(
+        purpose, today, request, data, members, Optional.of(known), sums, simulation, rival);
+  }
+
+  public Facts with(Sums known) {
+    return new Facts(
+        purpose, today, request, data, members, previous, Optional.of(known), simulation, rival);
+  }
+
+  public Facts with(Simulation known) {
+    return new Facts(
+        purpose, today, request, data, members, previous, sums, Optional.of(known), rival);
+  }
+
+  public Facts with(Inheritance.Source known) {
+    return new Facts(
+        purpose, today, request, data, members, previous, sums, simulation, Optional.of(known));
+  }
+
+  Optional<NoisyHistograms.Result> histograms() {
+    return sums.map(found -> found instanceof Sums.Noisy(var result) ? result : null);
+  }
+
+  Optional<TableStatistics> statistics() {
+    return sums.map(found -> found instanceof Sums.Exact(var result) ? result : null);
+  }
+}

@@ -1,0 +1,337 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.ALGORITHM;
+import static io.coppice.run.settings.Settings.DELTA_ENCODING;
+import static io.coppice.run.settings.Settings.EPSILON;
+import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
+import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.PRIVACY;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import io.coppice.common.NearMiss;
+import io.coppice.common.PlainText;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.onnx.Backbone;
+import io.coppice.run.Algorithm;
+import io.coppice.run.Setting;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.TrainingRun;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * The settings that a user gave in a file and in options. Text is parsed here, once. Mistakes are
+ * collected, so that the planner reports them together.
+ */
+public final class Overrides {
+
+  /** Unknown settings that are named; nobody reads thousands. */
+  private static final int MAX_PROBLEMS = 20;
+
+  /**
+   * @param place start of messages about it, such as the line in a file
+   * @param name the setting as the user wrote it
+   */
+  private record Source(JsonNode json, String place, String name) {
+    String refusal(String allowed) {
+      return "%s%s is %s; it must be %s.".formatted(place, name, RunFile.text(json), allowed);
+    }
+  }
+
+  /**
+   * @param value empty for the word none, and if there is a mistake
+   */
+  private record Given(Source source, Optional<?> value, Optional<String> mistake) {}
+
+  private final Map<Setting<?>, Given> given = new LinkedHashMap<>();
+  private final List<String> problems = new ArrayList<>();
+  private Optional<Source> runId = Optional.empty();
+
+  /** Files that were read. Copies share them, because large networks take time. */
+  private Map<Path, Backbone> backbones = new HashMap<>();
+
+  /**
+   * Adds the settings of a YAML or JSON file.
+   *
+   * @throws UserError if it cannot be read
+   */
+  public Overrides file(Path file) {
+    return file(RunFile.read(file), file);
+  }
+
+  Overrides file(String text, Path file) {
+    RunFile.parse(text, file, problems)
+        .forEach((key, value) -> set(key, new Source(value.json(), value.place(), key)));
+    return this;
+  }
+
+  /**
+   * Adds a setting from {@code --set}.
+   *
+   * @param assignment such as {@code training.batch=20}
+   */
+  public Overrides set(String assignment) {
+    int equals = assignment.indexOf('=');
+    if (equals < 1) {
+      throw UserError.badInput(
+          "--set is '" + assignment + "'; it must be KEY=VALUE, such as training.batch=20.");
+    }
+    String key = assignment.substring(0, equals).strip();
+    set(key, new Source(RunFile.value(assignment.substring(equals + 1).strip()), "--set: ", key));
+    return this;
+  }
+
+  /** Adds a setting that has its own option, such as {@code --rounds}. */
+  public Overrides option(String option, Setting<?> setting, String text) {
+    set(setting.key(), new Source(TextNode.valueOf(text), "", option));
+    return this;
+  }
+
+  /** Adds the id from {@code --run}. */
+  public Overrides runId(String id) {
+    set("run", new Source(TextNode.valueOf(id), "", "--run"));
+    return this;
+  }
+
+  /**
+   * {@code encoding} is short for {@code encoding.delta}, which the other encodings follow by
+   * default.
+   */
+  private void set(String key, Source source) {
+    Optional<Setting<?>> setting =
+        key.equals("encoding") ? Optional.of(DELTA_ENCODING) : Settings.find(key);
+    if (key.equals("run")) {
+      runId = Optional.of(source);
+    } else if (setting.isPresent()) {
+      given.put(setting.get(), parse(setting.get(), source));
+    } else if (problems.size() < MAX_PROBLEMS) {
+      problems.add(source.place() + unknown(key));
+    }
+  }
+
+  private static Given parse(Setting<?> setting, Source source) {
+    String text = RunFile.text(source.json());
+    String mistake = source.refusal(setting.type().words());
+    if (setting.type().allowsNone() && text.equals("none")) {
+      return new Given(source, Optional.empty(), Optional.empty());
+    }
+    Optional<?> value = Optional.empty();
+    try {
+      value = Optional.ofNullable(setting.type().parser().apply(text));
+    } catch (NumberFormatException _) {
+      // The allowed values say enough.
+    } catch (IllegalArgumentException | IllegalStateException e) {
+      mistake = source.place() + setting + ": " + e.getMessage();
+    }
+    return new Given(source, value, value.isEmpty() ? Optional.of(mistake) : Optional.empty());
+  }
+
+  private static String unknown(String key) {
+    List<String> group =
+        Settings.ALL.stream().filter(setting -> setting.isIn(key)).map(Setting::key).toList();
+    if (!group.isEmpty()) {
+      return key + " is a group of settings: " + String.join(", ", group) + ".";
+    }
+    return "There is no setting "
+        + key
+        + NearMiss.of(key, Settings.ALL.stream().map(Setting::key).toList())
+            .map(meant -> ": did you mean " + meant + "?")
+            .orElse("; 'coppice run example' lists them.");
+  }
+
+  /**
+   * A copy with a value that a program gives in the user's place. Null stands for the word none.
+   */
+  public <T> Overrides with(Setting<T> setting, T value) {
+    Overrides copy = only(_ -> true);
+    String text = value == null ? "none" : setting.type().writer().apply(value);
+    copy.given.put(
+        setting,
+        new Given(
+            new Source(TextNode.valueOf(text), "", setting.key()),
+            Optional.ofNullable(value),
+            Optional.empty()));
+    return copy;
+  }
+
+  /** A copy with another policy, without the settings that only the old policy uses. */
+  public Overrides withPolicy(String name) {
+    MaskPolicy policy = MaskPolicy.named(name);
+    Set<Setting<?>> unused =
+        name.equals(PruneFl.NAME) ? Set.of() : Set.of(IMPORTANCE_ENCODING, IMPORTANCE_SHARE);
+    return only(setting -> !policy.ignores(setting) && !unused.contains(setting))
+        .with(POLICY, name);
+  }
+
+  Overrides only(Predicate<Setting<?>> isKept) {
+    Overrides copy = new Overrides();
+    copy.given.putAll(given);
+    copy.given.keySet().removeIf(isKept.negate());
+    copy.problems.addAll(problems);
+    copy.runId = runId;
+    copy.backbones = backbones;
+    return copy;
+  }
+
+  /** Whether the user gave at least one of these settings, even as none. */
+  public boolean has(Setting<?>... settings) {
+    return Stream.of(settings).anyMatch(given::containsKey);
+  }
+
+  /** The value that the user gave; empty if it is none or wrong. */
+  @SuppressWarnings("unchecked") // the setting's own parser has made it
+  public <T> Optional<T> get(Setting<T> setting) {
+    return has(setting) ? (Optional<T>) given.get(setting).value() : Optional.empty();
+  }
+
+  /** The given settings, without those that are switched off. */
+  Stream<Setting<?>> enabled() {
+    return given.keySet().stream().filter(setting -> !get(setting).equals(Optional.of(false)));
+  }
+
+  /** The run id that the user gave. */
+  public Optional<String> runId() {
+    return runId.map(source -> RunFile.text(source.json()));
+  }
+
+  /** Whether the user asks for a private run. */
+  public boolean isPrivate() {
+    return get(PRIVACY).orElse(hasDifferentialPrivacy());
+  }
+
+  /** Whether the user gave an epsilon. */
+  public boolean hasDifferentialPrivacy() {
+    return get(EPSILON).isPresent();
+  }
+
+  /** False if the user has chosen an algorithm without a network, such as statistics. */
+  public boolean trainsNetwork() {
+    return get(ALGORITHM).flatMap(Algorithm::find).map(Algorithm::trainsNetwork).orElse(true);
+  }
+
+  /**
+   * The definition that follows from these settings alone, without data and partners.
+   *
+   * @throws UserError with one line per mistake
+   */
+  public TrainingRun.Builder complete() {
+    return TrainingRun.newBuilder(RunPlanner.plan(this, Facts.of(Purpose.EXPERIMENT)).definition());
+  }
+
+  /** Throws a {@link UserError} with one line for each key or value that cannot be read. */
+  public void check() {
+    List<String> found = new ArrayList<>(problems);
+    Settings.ALL.stream()
+        .filter(given::containsKey)
+        .forEach(setting -> given.get(setting).mistake().ifPresent(found::add));
+    try {
+      get(POLICY).ifPresent(MaskPolicy::named);
+    } catch (IllegalArgumentException e) {
+      found.add(place(POLICY) + e.getMessage());
+    }
+    runId()
+        .filter(id -> !LogKeys.isName(id))
+        .ifPresent(_ -> found.add(runId.get().refusal(LogKeys.NAME_WORDS)));
+    if (!found.isEmpty()) {
+      throw error(found);
+    }
+  }
+
+  static UserError error(List<String> mistakes) {
+    return UserError.badInput(
+        String.join(System.lineSeparator(), mistakes.stream().map(PlainText::line).toList()));
+  }
+
+  /** The start of a message about a setting, such as its line in a file. */
+  String place(Setting<?> setting) {
+    return has(setting) ? given.get(setting).source().place() : "";
+  }
+
+  /** A given setting as the user wrote it, such as {@code --batch}. */
+  String name(Setting<?> setting) {
+    return given.get(setting).source().name();
+  }
+
+  /** Says which values a setting allows. */
+  String refusal(Setting<?> setting) {
+    return (has(setting)
+            ? given.get(setting).source()
+            : new Source(TextNode.valueOf("wrong"), "", setting.key()))
+        .refusal(setting.type().words());
+  }
+
+  Backbone backbone(Path file) {
+    return backbones.computeIfAbsent(file, Backbone::read);
+  }
+
+  /**
+   * What the user gives for one part of the group data, such as pictures; nothing if it is wrong.
+   */
+  DataSpec data(String part) {
+    try {
+      return DataSpec.read(add(part, JsonNodeFactory.instance.objectNode()));
+    } catch (IllegalArgumentException e) {
+      return DataSpec.ofClasses(List.of()); // appliedTo reports it
+    }
+  }
+
+  private ObjectNode add(String part, ObjectNode data) {
+    given.forEach(
+        (setting, value) -> {
+          if (setting.isIn("data." + part)) {
+            String[] path = setting.key().split("\\.");
+            ObjectNode group = path.length == 2 ? data : data.withObjectProperty(part);
+            group.set(path[path.length - 1], value.source().json());
+          }
+        });
+    return data;
+  }
+
+  /** A preprocessing with the user's changes. Throws a {@link UserError} if they are wrong. */
+  DataSpec appliedTo(DataSpec proposed) {
+    Map<String, String> places = new LinkedHashMap<>();
+    given.keySet().stream()
+        .filter(setting -> setting.isIn("data"))
+        .forEach(setting -> places.putIfAbsent(setting.key().split("\\.")[1], place(setting)));
+    ObjectNode data = proposed.toJson();
+    if (places.containsKey("target")) {
+      data.remove(List.of("classes", "shares"));
+    } else if (places.containsKey("classes")) {
+      data.remove("target");
+    }
+    places.keySet().forEach(part -> add(part, data));
+    try {
+      return DataSpec.read(data);
+    } catch (IllegalArgumentException all) {
+      List<String> found = new ArrayList<>();
+      places.forEach(
+          (part, place) -> {
+            try {
+              DataSpec.read(add(part, JsonNodeFactory.instance.objectNode()));
+            } catch (IllegalArgumentException e) {
+              found.add(place + "data: " + e.getMessage());
+            }
+          });
+      if (found.isEmpty()) { // each part is right, but they contradict each other
+        found.add(places.values().iterator().next() + "data: " + all.getMessage());
+      }
+      throw error(found);
+    }
+  }
+}

@@ -1,0 +1,46 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
+import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
+import static io.coppice.run.settings.Settings.INITIAL_DECIDE_EVERY;
+import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
+import static io.coppice.run.settings.Settings.LOCAL_STEPS;
+import static io.coppice.run.settings.Settings.ROUNDS;
+import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
+
+import io.coppice.schemas.ImportanceRounds;
+import io.coppice.schemas.ServerOptimiser;
+
+/** What a run is planned for. Some commands have defaults of their own. */
+public enum Purpose {
+  /** A run on a cluster, which is private unless the operator says otherwise. */
+  OPERATOR,
+  /** A run on one machine, which is open unless the user says otherwise. */
+  EXPERIMENT,
+  /**
+   * The demo without options. Only it is short: other settings may need many rounds before they
+   * gain.
+   */
+  FIRST_DEMO,
+  /** One of several runs that differ only in their pruning policy. */
+  COMPARISON,
+  /** A definition to check data with, never to run. Weights that would be downloaded are zeros. */
+  CHECK;
+
+  static void choose(RunDraft draft) {
+    Purpose purpose = draft.facts().purpose();
+    if (purpose == FIRST_DEMO) {
+      String quick = "the first demo is short";
+      draft.choose(ROUNDS, 50, quick);
+      draft.choose(IMPORTANCE_ROUNDS, ImportanceRounds.LAST_ROUND, quick);
+      draft.choose(INITIAL_DECIDE_EVERY, 10, quick);
+      draft.choose(EVALUATION_PATIENCE, 0, "a seed always gives the same model");
+    } else if (purpose == COMPARISON && !draft.hasDifferentialPrivacy()) {
+      String paper = "as in the papers";
+      draft.choose(LOCAL_STEPS, 5, paper);
+      draft.choose(LEARNING_RATE_DECAY, 1.0, paper);
+      draft.choose(SERVER_OPTIMISER, ServerOptimiser.PLAIN, paper);
+      draft.choose(EVALUATION_PATIENCE, 0, "all policies get the same rounds");
+    }
+  }
+}

@@ -1,0 +1,99 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.AGGREGATE_ENCODING;
+import static io.coppice.run.settings.Settings.BITS;
+import static io.coppice.run.settings.Settings.DELTA_ENCODING;
+import static io.coppice.run.settings.Settings.EPSILON;
+import static io.coppice.run.settings.Settings.PRIVACY;
+
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * Turns the user's settings, and facts about data and partners, into a definition. {@code run
+ * start}, {@code demo}, {@code compare} and {@code data check} all plan here.
+ *
+ * <p>The same input gives the same plan. The planner uses no log, clock or terminal, and reads only
+ * the network and the cost model that the settings name.
+ */
+public final class RunPlanner {
+
+  /** Each step may read what earlier ones have chosen, and replace it. */
+  private static final List<Consumer<RunDraft>> STEPS =
+      List.of(
+          NoiseChoice::choose,
+          RunPlanner::choosePrivacy,
+          Purpose::choose,
+          Continuation::inherit,
+          Simulation::chooseAgents,
+          CoalitionDefaults::choosePartners,
+          DataDefaults::choose,
+          Pretrained::choose,
+          TrainingDefaults::choose,
+          FineTuning::choose,
+          PruningDefaults::choose,
+          TrainingDefaults::choosePatience,
+          RunPlanner::chooseEncoding,
+          CoalitionDefaults::chooseDeadlines);
+
+  private RunPlanner() {}
+
+  /**
+   * Plans a run. Neither argument changes.
+   *
+   * @throws UserError with one line per mistake, or if the partners or their budgets allow no
+   *     useful run
+   */
+  public static Plan plan(Overrides given, Facts facts) {
+    RunDraft draft = new RunDraft(given, facts);
+    STEPS.forEach(step -> step.accept(draft));
+    TrainingRun run = new DefinitionBuilder(draft).build();
+    NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
+    PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(draft::tell);
+    return plan(draft, run);
+  }
+
+  /** Plans exact statistics that no training follows. Fails like {@link #plan}. */
+  public static Plan statistics(Overrides given, Facts facts, StatisticsQuery query) {
+    RunDraft draft = new RunDraft(given, facts);
+    choosePrivacy(draft);
+    CoalitionDefaults.choosePartners(draft);
+    RunDraft sums = DataDefaults.askFirst(draft, query);
+    draft.diagnostics().forEach(sums::tell);
+    return plan(sums, new DefinitionBuilder(sums).build());
+  }
+
+  private static Plan plan(RunDraft draft, TrainingRun run) {
+    return new Plan(
+        run,
+        draft
+            .statistics()
+            .filter(_ -> draft.facts().sums().isEmpty())
+            .map(first -> new DefinitionBuilder(first).build()),
+        Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
+        draft.diagnostics(),
+        () -> Pretrained.parameters(draft));
+  }
+
+  private static void choosePrivacy(RunDraft draft) {
+    Facts facts = draft.facts();
+    if (draft.hasDifferentialPrivacy()) {
+      draft.choose(PRIVACY, true, "noise needs secure aggregation");
+    } else if (facts.previous().isPresent()) {
+      draft.choose(PRIVACY, facts.previous().get().latest().isPrivate(), "as in the earlier run");
+    } else if (facts.purpose() == Purpose.OPERATOR) {
+      draft.choose(PRIVACY, true, "nobody should read a single agent's update");
+    }
+  }
+
+  private static void chooseEncoding(RunDraft draft) {
+    if (draft.given().has(DELTA_ENCODING, AGGREGATE_ENCODING)) {
+      draft.choose(BITS, 0, "you have chosen an encoding");
+    }
+  }
+}

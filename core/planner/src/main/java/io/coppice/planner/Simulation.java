@@ -1,0 +1,90 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.run.Choice;
+import io.coppice.run.settings.Settings;
+import io.coppice.schemas.UpdateWeights;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Data that one process shares among its agents.
+ *
+ * @param samples all of them, including those that were held out for tests
+ * @param groups of samples that stay together; each agent needs one
+ * @param sites the samples of each value of {@code --partition by:COLUMN}; empty for other
+ *     partitions
+ */
+public record Simulation(int samples, int groups, Map<String, int[]> sites) {
+
+  /** More values are rather writers or devices, and too many agents for one process. */
+  private static final int MAX_SITES = 49;
+
+  /** Whether each site gets an agent by default. */
+  public boolean hasSites() {
+    return !sites.isEmpty() && sites.size() <= MAX_SITES;
+  }
+
+  /** Into how many shares the data are divided. */
+  public int shares(Overrides given) {
+    return given.get(AGENTS).orElseGet(() -> agents().value());
+  }
+
+  private Choice<Integer> agents() {
+    if (hasSites()) {
+      return new Choice<>(AGENTS, sites.size(), "one for each site");
+    }
+    Choice<Integer> usual =
+        samples < TrainingDefaults.SMALL
+            ? new Choice<>(AGENTS, 3, "fewer than 1,000 samples")
+            : new Choice<>(AGENTS, 10, "at least 1,000 samples");
+    return groups < usual.value()
+        ? new Choice<>(AGENTS, groups, "one for each group of samples")
+        : usual;
+  }
+
+  /** The sites with fewer samples than this, each with its size. */
+  public List<String> sitesBelow(int min) {
+    return sites.entrySet().stream()
+        .filter(site -> site.getValue().length < min)
+        .map(site -> site.getKey() + " (" + Figures.count(site.getValue().length, "sample") + ")")
+        .toList();
+  }
+
+  static void chooseAgents(RunDraft draft) {
+    draft.facts().simulation().ifPresent(simulation -> simulation.choose(draft));
+  }
+
+  private void choose(RunDraft draft) {
+    draft.choose(agents());
+    int shares = shares(draft.given());
+    if (shares < sites.size()) {
+      draft.tell(
+          Diagnostic.warning(
+              "sites-share-agents",
+              "%d sites share %d agents. For one agent each, add --agents %1$d.",
+              sites.size(),
+              shares));
+    }
+    if (draft.isPrivate() && shares < Settings.MIN_PARTNERS) {
+      draft.derive(AGENTS, Settings.MIN_PARTNERS, "the minimum of a private run");
+      draft.tell(
+          Diagnostic.warning(
+              "too-few-partners",
+              "'coppice run start' would refuse this run, because a private run needs %d partners, not %d. The demo divides the largest share of the data to get them.",
+              Settings.MIN_PARTNERS,
+              shares));
+    }
+    // With equal weights, two odd rows would count as much as a whole hospital.
+    List<String> tiny = sitesBelow(RareValueSuppression.MIN_COUNTED);
+    if (hasSites() && !tiny.isEmpty() && !draft.isPrivate()) {
+      draft.choose(UPDATE_WEIGHTS, UpdateWeights.SAMPLES, "tiny sites: " + DataSpec.listed(tiny));
+    }
+  }
+}
