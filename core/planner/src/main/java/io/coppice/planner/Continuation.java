@@ -294,6 +294,9 @@ public final class Continuation {
         dropped.add(ALGORITHM);
       }
     }
+    if (RunDefinition.isSteered(run) && !TableDefaults.continues(draft)) {
+      dropped.addAll(List.of(ALGORITHM, Settings.WIDTH, Settings.MAX_WIDTH));
+    }
     if (!isCut(run) && FineTuning.isIn(run)) {
       FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
     }
@@ -330,6 +333,9 @@ public final class Continuation {
             .with(ROUNDS, rounds)
             .with(LEARNING_RATE, (double) run.learningRate(next))
             .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
+    if (run.isSteered()) {
+      return rest;
+    }
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
@@ -350,6 +356,9 @@ public final class Continuation {
    * those that were cut by default: new units would undo the smaller updates.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
+    if (TableDefaults.continues(draft)) {
+      return draft.given().get(POLICY).orElse(earlier.getPruning().getPolicy());
+    }
     boolean cuts =
         draft.given().has(TARGET_COST) || (isCut(earlier) && !PruningDefaults.areIn(earlier));
     String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
@@ -383,6 +392,9 @@ public final class Continuation {
     draft.startFrom(
         ContinuedModel.toLog(
             earlier, previous.link(), outputs, layout -> new float[layout.size()]));
+    if (TableDefaults.continues(draft)) {
+      TableDefaults.continuing(draft, outputs);
+    }
     boolean cutsAgain =
         policy(draft, earlier.definition()).equals(UnitPruning.NAME)
             && earlier.isComputable()

@@ -88,7 +88,8 @@ record DefinitionBuilder(RunDraft draft) {
     run.setEvaluation(new Evaluation());
     run.setEncoding(new Encodings());
     // Columns that were written by hand, or by an earlier version, have no ramps.
-    boolean wantsRamps = draft.given().has(COLUMNS) && draft.is(NETWORK, "tabular");
+    boolean wantsRamps =
+        draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.isSteered());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
     run.getPruning()
         .setPolicy(

@@ -22,6 +22,7 @@ import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
+import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.user.UserError;
@@ -39,7 +40,8 @@ public final class NoiseDefaults {
   static final String SHALLOW = "shallow";
 
   /** Wider networks need the smaller steps of plain DP-SGD. */
-  private static final Set<String> SMALL = Set.of("logistic", SHALLOW, "tabular");
+  private static final Set<String> SMALL =
+      Set.of("logistic", SHALLOW, "tabular", TableFedAvg.NETWORK);
 
   /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
   private static final int FOR_HIDDEN_LAYER = 1000;

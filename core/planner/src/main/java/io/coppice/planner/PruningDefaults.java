@@ -49,6 +49,7 @@ final class PruningDefaults {
     Overrides given = draft.given();
     if (!given.trainsNetwork()
         || draft.solves()
+        || draft.isSteered()
         || draft.isDecided(POLICY)
         || asksForPruneFl(given)) {
       return;

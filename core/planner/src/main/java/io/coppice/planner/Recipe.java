@@ -75,8 +75,9 @@ public final class Recipe {
   private static List<Choice<?>> choices(RunDefinition run) {
     TrainingRun definition = run.definition();
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
-    Stream.of("fedavg", "solve").forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
-    if (run.continuesFrom().isPresent() || run.algorithm().solvesHead()) {
+    Stream.of("fedavg", RunDefinition.TABLE_ALGORITHM, "solve")
+        .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
+    if (run.continuesFrom().isPresent() || run.isSteered() || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
     } else if (run.algorithm().trainsNetwork()) {
       choices.addAll(PruningDefaults.of(definition));
@@ -91,6 +92,13 @@ public final class Recipe {
 
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead
+    }
+    if (run.isSteered() && (setting.equals(Settings.MAX_WIDTH) || setting.equals(Settings.WIDTH))) {
+      // A narrower network shows less, and the first rounds from fresh weights show the most.
+      return setting.equals(Settings.MAX_WIDTH)
+          || run.continuesFrom().isPresent()
+          || run.definition().getPruning().getWidth()
+              <= Settings.WIDTH.fallback().apply(run.definition());
     }
     if (setting.isIn("training") && run.algorithm().solvesHead()) {
       return true; // it takes no steps

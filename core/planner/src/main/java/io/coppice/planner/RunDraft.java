@@ -19,6 +19,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
@@ -166,6 +167,11 @@ final class RunDraft {
   /** Whether the run solves a head instead of training. */
   boolean solves() {
     return algorithm().solvesHead();
+  }
+
+  /** See {@link RunDefinition#isSteered}. */
+  boolean isSteered() {
+    return algorithm().name().equals(RunDefinition.TABLE_ALGORITHM);
   }
 
   boolean continues() {

@@ -34,6 +34,7 @@ public final class RunPlanner {
           CoalitionDefaults::choosePartners,
           DataDefaults::choose,
           Pretrained::choose,
+          TableDefaults::choose,
           TrainingDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,

@@ -17,6 +17,7 @@ import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.validation.Steering;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
@@ -41,7 +42,7 @@ public final class TrainingDefaults {
   private static final int MIN_STEPS = 20;
   private static final int MAX_STEPS_PER_EPOCH = 50;
   private static final int SHORT_RUN = 30;
-  private static final int USUAL_RUN = 50;
+  private static final int USUAL_RUN = Steering.MAX_ROUNDS;
   private static final double LARGEST_DECAY = 0.03;
 
   /** Pixels on each side. */
@@ -99,7 +100,7 @@ public final class TrainingDefaults {
       return;
     }
     boolean isTable = data.height() == 1;
-    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK)) {
+    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.isSteered()) {
       draft.choose(
           NETWORK,
           network(areRows(data), data.channels(), data.height(), data.width()),
@@ -115,18 +116,14 @@ public final class TrainingDefaults {
     if (draft.hasDifferentialPrivacy()) {
       return; // its algorithm fixes the steps
     }
-    int batch = BATCH_SIZES.floorEntry(ofAgent).getValue();
+    int batch = batch(ofAgent);
     if (ofAgent < batch) {
       batch = Math.clamp(data.size(), 1, batch);
     }
     // A number to predict allows only half the step size.
     int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
     String size = String.format("%,d samples per agent", ofAgent);
-    draft.choose(BATCH, batch, size);
-    draft.choose(
-        LOCAL_STEPS,
-        Math.clamp((long) epochs * (ofAgent / batch), MIN_STEPS, MAX_STEPS_PER_EPOCH * epochs),
-        size);
+    chooseSteps(draft, batch, ofAgent, epochs, size);
     if (areRows(data) && !DataDefaults.hasOtherNetwork(draft.given())) {
       double decay =
           Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
@@ -134,6 +131,19 @@ public final class TrainingDefaults {
       draft.choose(
           WEIGHT_DECAY, Moments.rounded(decay, 2), String.format("%,d rows in all", samples));
     }
+  }
+
+  static int batch(int samplesOfAgent) {
+    return BATCH_SIZES.floorEntry(samplesOfAgent).getValue();
+  }
+
+  static void chooseSteps(RunDraft draft, int batch, int samplesOfAgent, int epochs, String why) {
+    draft.choose(BATCH, batch, why);
+    draft.choose(
+        LOCAL_STEPS,
+        Math.clamp(
+            (long) epochs * (samplesOfAgent / batch), MIN_STEPS, MAX_STEPS_PER_EPOCH * epochs),
+        why);
   }
 
   private static String network(boolean areRows, int channels, int height, int width) {
@@ -173,7 +183,7 @@ public final class TrainingDefaults {
   }
 
   /** Whether each sample is one row of a table. */
-  private static boolean areRows(Dataset data) {
+  static boolean areRows(Dataset data) {
     return !data.features().isEmpty() && data.width() == 1;
   }
 
@@ -184,6 +194,7 @@ public final class TrainingDefaults {
   static void choosePatience(RunDraft draft) {
     if (draft.given().has(ROUNDS)
         || draft.isDecided(EVALUATION_PATIENCE)
+        || draft.isSteered()
         || draft.continues()
         || draft.hasDifferentialPrivacy()
         || draft.solves()

@@ -1,12 +1,12 @@
 package io.coppice.benchmarks;
 
 import io.coppice.common.Figures;
-import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.planner.RunDraft;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RefusedException;
@@ -119,7 +119,7 @@ public final class TableBenchmark implements Callable<Integer> {
     long start = System.nanoTime();
     List<TableScore> scores = new ArrayList<>();
     for (int seed : seeds) {
-      RunDraft given = given(partners, epsilon, seed);
+      Overrides given = given(partners, epsilon, seed);
       settings.forEach(given::set);
       scores.add(measure(table, given, seed));
     }
@@ -140,8 +140,8 @@ public final class TableBenchmark implements Callable<Integer> {
   }
 
   /** The settings of a demo in which each agent is a partner with a keeper. */
-  static RunDraft given(int partners, String epsilon, int seed) {
-    return new RunDraft()
+  static Overrides given(int partners, String epsilon, int seed) {
+    return new Overrides()
         .set("privacy=true")
         .set("privacy.epsilon=" + epsilon)
         .set("seed=" + seed)
@@ -154,21 +154,18 @@ public final class TableBenchmark implements Callable<Integer> {
   }
 
   /** Plans and trains as the demo does, with statistics first. */
-  static TableScore measure(Path table, RunDraft given, int seed) throws InterruptedException {
+  static TableScore measure(Path table, Overrides given, int seed) throws InterruptedException {
     SplittableRandom random = new SplittableRandom(seed);
-    LocalData data = new LocalData(bySite(table), given);
-    List<AgentData> shares = data.share(define(data.suit(given)).definition());
-    if (data.needsHistograms()) {
-      RunDefinition counting = define(data.statistics(given).orElseThrow());
+    LocalData data = new LocalData(bySite(table), given, Purpose.EXPERIMENT);
+    List<AgentData> shares = data.share(data.plan().definition());
+    if (given.hasDifferentialPrivacy() && data.statistics().isPresent()) {
+      RunDefinition counting = RunDefinition.of(data.statistics().orElseThrow(), 0);
       RunModel counts = new SimulatedRun(counting, random).train(shares).model();
-      data.take(Histograms.read(counting, SumAlgorithm.totals(counting, counts)), given);
+      data.take(Histograms.read(counting, SumAlgorithm.totals(counting, counts)));
     }
     return TableScore.of(
-        new SimulatedRun(define(data.suit(given)), random).train(shares), data.test());
-  }
-
-  private static RunDefinition define(RunDraft draft) {
-    return RunDefinition.of(Federation.withPartners(draft, Optional.empty()).complete().build(), 0);
+        new SimulatedRun(RunDefinition.of(data.plan().definition(), 0), random).train(shares),
+        data.test());
   }
 
   private static double mean(List<TableScore> scores, ToDoubleFunction<TableScore> figure) {

@@ -35,6 +35,7 @@ public final class RunOptions implements IModelTransformer {
               Map.entry("--learning-rate", Settings.LEARNING_RATE),
               Map.entry("--local-steps", Settings.LOCAL_STEPS),
               Map.entry("--max-density", Settings.MAX_DENSITY),
+              Map.entry("--max-width", Settings.MAX_WIDTH),
               Map.entry("--model", Settings.NETWORK),
               Map.entry("--participants", Settings.PARTICIPANTS),
               Map.entry("--pruning", Settings.POLICY),

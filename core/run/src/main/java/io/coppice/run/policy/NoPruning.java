@@ -27,6 +27,11 @@ public final class NoPruning extends UndecidedPolicy {
   }
 
   @Override
+  public int lastPruning(TrainingRun run) {
+    return -1;
+  }
+
+  @Override
   public Mask initialMask(RunDefinition run, float[] parameters) {
     return run.isSteered()
         ? STEERED.initialMask(run, parameters)

@@ -42,6 +42,11 @@ public final class WidthPolicy implements MaskPolicy {
   }
 
   @Override
+  public int lastPruning(TrainingRun run) {
+    return -1;
+  }
+
+  @Override
   public Mask initialMask(RunDefinition run, float[] parameters) {
     return UnitMasks.ofWidth(run.architecture().stack(), run.definition().getPruning().getWidth());
   }

@@ -123,6 +123,14 @@ public final class DefinitionValidator {
         Settings.EPSILON,
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
         algorithm.name());
+    for (Setting<?> width : List.of(Settings.MAX_WIDTH, Settings.WIDTH)) {
+      expect(
+          defined.isSteered() || width.value(run).isEmpty(),
+          width,
+          "%s is only for algorithm %s, the default for tables without noise; leave it out.",
+          width,
+          RunDefinition.TABLE_ALGORITHM);
+    }
     algorithm.check(defined, this::expect);
     int bits = run.getEncoding().getBits();
     againstBits(run, defined.layout())

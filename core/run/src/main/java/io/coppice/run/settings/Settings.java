@@ -13,6 +13,7 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.validation.Steering;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -58,6 +59,9 @@ public final class Settings {
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
   private static final double USUAL_RANGE = 16;
 
+  /** Clipped gradients need less, so their 16 bits can be finer. */
+  private static final double CLIPPED_RANGE = 4;
+
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
@@ -69,6 +73,13 @@ public final class Settings {
 
   private static final long MINUTE_MILLIS = 60_000;
 
+  private static final SettingType<Integer> WIDTHS =
+      SettingType.of(
+          "16, 32, 64 or 128",
+          Integer::valueOf,
+          List.of(16, 32, 64, 128)::contains,
+          String::valueOf);
+
   private static final String PRUNEFL = "prunefl";
 
   private static final List<Setting<?>> DECLARED = new ArrayList<>();
@@ -78,7 +89,7 @@ public final class Settings {
           Setting.optional(
               "algorithm",
               algorithms(),
-              "fedavg; dpsgd or dpsgd-table with privacy.epsilon; solve with a pretrained network",
+              "fedavg; fedavg-table for a table in --data; dpsgd or dpsgd-table with privacy.epsilon; solve with a pretrained network",
               "What the run computes (docs/algorithms.md)"));
 
   public static final Setting<Long> SEED =
@@ -113,7 +124,7 @@ public final class Settings {
           Setting.optional(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; mobilenet for photos in --data, tabular for tables with ramps, mlp for others",
+                  "lenet5; mobilenet for photos and elastic for tables in --data, tabular for columns with ramps, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
@@ -317,12 +328,8 @@ public final class Settings {
                   "training.learning-rate",
                   ABOVE_ZERO,
                   "0.1",
-                  "Step size in round 0; by default 0.01 with data.target (0.05 with ramps), 0.02 for fine-tuning")
-              .otherwise(
-                  run ->
-                      !DataSettings.hasTarget(run)
-                          ? 0.1
-                          : DataSettings.haveRamps(run) ? 0.05 : 0.01));
+                  "Step size in round 0; by default 0.01 with data.target (0.05 with ramps), 0.02 for fine-tuning; with fedavg-table, batch / 100 up to 0.5 (numbers: 0.1)")
+              .otherwise(Settings::learningRate));
 
   public static final Setting<Double> LEARNING_RATE_DECAY =
       add(
@@ -357,11 +364,13 @@ public final class Settings {
           Setting.optional(
                   "privacy.range",
                   ABOVE_ZERO,
-                  "16 x training.learning-rate; 1000 x with privacy.epsilon",
+                  "16 x training.learning-rate; 4 x with fedavg-table, 1000 x with privacy.epsilon",
                   "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
               .otherwise(
                   run ->
-                      (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
+                      (RunDefinition.hasDifferentialPrivacy(run)
+                              ? RECORDS_RANGE
+                              : RunDefinition.isSteered(run) ? CLIPPED_RANGE : USUAL_RANGE)
                           * run.getTraining().getLearningRate()));
 
   public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
@@ -431,7 +440,7 @@ public final class Settings {
           Setting.optional(
                   "pruning.policy",
                   SettingType.text("a policy that 'coppice policies' lists"),
-                  "prunefl; units in a private run, and for a table without --rounds (docs/policies.md)",
+                  "prunefl; width for a table, units in other private runs (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
               .otherwise(_ -> PRUNEFL)
               .alwaysShown());
@@ -488,6 +497,28 @@ public final class Settings {
                   "Cost of the final network as a share of the full one's: 0.2 is five times"
                       + " cheaper")
               .otherwise(run -> run.getPruning().getPolicy().equals("units") ? 0.2 : null));
+
+  public static final Setting<Integer> MAX_WIDTH =
+      add(
+          Setting.optional(
+                  "pruning.max-width",
+                  WIDTHS,
+                  "128",
+                  "Most neurons per layer that the network of a table may grow to; lower it for weak devices")
+              .otherwise(run -> RunDefinition.isSteered(run) ? Steering.MAX_WIDTH : null));
+
+  public static final Setting<Integer> WIDTH =
+      add(
+          Setting.optional(
+                  "pruning.width",
+                  WIDTHS,
+                  "64; in a series, that of the earlier model",
+                  "Neurons per layer that the network of a table starts with")
+              .otherwise(
+                  run ->
+                      RunDefinition.isSteered(run)
+                          ? Math.min(64, run.getPruning().getMaxWidth())
+                          : null));
 
   public static final Setting<Regrow> REGROW =
       add(
@@ -618,9 +649,11 @@ public final class Settings {
                   "Encoding of importance from agents")
               .otherwise(
                   run ->
-                      run.getPrivacy() == null
-                          ? run.getEncoding().getDelta()
-                          : TensorEncoding.INT64));
+                      run.getPrivacy() == null && RunDefinition.isSteered(run)
+                          ? TensorEncoding.FLOAT32
+                          : run.getPrivacy() == null
+                              ? run.getEncoding().getDelta()
+                              : TensorEncoding.INT64));
 
   public static final Setting<Double> IMPORTANCE_SHARE =
       add(
@@ -689,6 +722,16 @@ public final class Settings {
         : DataSettings.rows(run).isPresent() ? "mlp" : "lenet5";
   }
 
+  private static double learningRate(TrainingRun run) {
+    boolean isNumber = DataSettings.hasTarget(run);
+    if (RunDefinition.isSteered(run)) {
+      // The largest that a private run allows for its batch.
+      return Math.min(
+          isNumber ? 0.1 : Steering.MAX_LEARNING_RATE, run.getTraining().getBatchSize() / 100.0);
+    }
+    return !isNumber ? 0.1 : DataSettings.haveRamps(run) ? 0.05 : 0.01;
+  }
+
   private static double serverLearningRate(TrainingRun run) {
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       // Small steps suit noise, and the more so the wider the layers are.
@@ -705,7 +748,8 @@ public final class Settings {
   /** Other algorithms, and scripts with networks of their own, may send values of any scale. */
   private static int bits(TrainingRun run) {
     boolean suits =
-        Algorithm.of(run).name().equals(Algorithm.byDefault(false).name())
+        (RunDefinition.isSteered(run)
+                || Algorithm.of(run).name().equals(Algorithm.byDefault(false).name()))
             && has(
                 run, network -> DefinitionValidator.againstBits(run, network.layout()).isEmpty());
     return suits ? 8 : 0;
@@ -713,6 +757,9 @@ public final class Settings {
 
   /** The last steps are small, so that agents with different data agree. */
   private static double learningRateDecay(TrainingRun run) {
+    if (RunDefinition.isSteered(run)) {
+      return 1; // it has a schedule of its own
+    }
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
     double decay =
         beginsWithConvolution(run) || DataSettings.haveRamps(run)

@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.run.AgentData;
+import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
@@ -10,7 +11,9 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.policy.WidthPolicy;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.ValidationSums;
+import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -36,6 +39,14 @@ public final class TableFedAvg extends NetworkAlgorithm {
   }
 
   @Override
+  public List<Choice<?>> defaults() {
+    return List.of(
+        new Choice<>(Settings.NETWORK, NETWORK, "its width can change"),
+        new Choice<>(
+            Settings.POLICY, WidthPolicy.NAME, "validation decides how many neurons are needed"));
+  }
+
+  @Override
   public void check(RunDefinition run, Problems problems) {
     super.check(run, problems);
     TrainingRun definition = run.definition();
@@ -44,7 +55,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
         ImportedNetwork.isBuiltIn(definition)
             && definition.getArchitecture().getNetwork().equals(NETWORK)
             && !run.dataSpec().columns().isEmpty(),
-        "model.network",
+        Settings.NETWORK,
         "Algorithm %s needs a table and the network %s; use fedavg for others.",
         name(),
         NETWORK);
@@ -52,26 +63,26 @@ public final class TableFedAvg extends NetworkAlgorithm {
         List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING).contains(pruning.getPolicy())
             && definition.getInitialPruning() == null
             && definition.getStart() == null,
-        "pruning.policy",
+        Settings.POLICY,
         "Algorithm %s needs pruning.policy width or none, without pruning.initial; use fedavg for others.",
         name());
     problems.expect(
         pruning.getWidth() != null
             && pruning.getMaxWidth() != null
             && pruning.getWidth() <= pruning.getMaxWidth(),
-        "pruning.width",
+        Settings.WIDTH,
         "pruning.width is %s; it must be at most pruning.max-width, %s.",
         pruning.getWidth(),
         pruning.getMaxWidth());
     problems.expect(
-        definition.getEvaluation().getPatience() == 0,
-        "evaluation.patience",
-        "With algorithm %s, the partners' validation ends the run; leave evaluation.patience out.",
+        definition.getEvaluation().getMode() == EvaluationMode.CENTRAL,
+        Settings.EVALUATION_MODE,
+        "With algorithm %s, the agents validate already; leave evaluation.mode out.",
         name());
     problems.expect(
         List.of(TensorEncoding.FLOAT32, TensorEncoding.INT64)
             .contains(run.encoding(ShardKind.IMPORTANCE)),
-        "encoding.importance",
+        Settings.IMPORTANCE_ENCODING,
         "Algorithm %s needs exact validation sums; leave encoding.importance out.",
         name());
   }
