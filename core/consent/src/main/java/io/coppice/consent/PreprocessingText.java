@@ -91,7 +91,8 @@ final class PreprocessingText {
             ramps.means().size(),
             ramps.knots().getFirst(),
             ramps.knots().getLast(),
-            ramps.marksMissing() ? " and a mark if missing" : "",
+            (ramps.linear() ? " and a linear input" : "")
+                + (ramps.marksMissing() ? " and a mark if missing" : ""),
             List.of(ramps.knots(), ramps.means(), ramps.deviation()).hashCode());
   }
 

@@ -76,7 +76,11 @@ public final class LogData {
                   .map(
                       r ->
                           new PiecewiseLinearEncoding(
-                              r.getKnots(), r.getMeans(), r.getDeviation(), r.getMarksMissing())));
+                              r.getKnots(),
+                              r.getMeans(),
+                              r.getDeviation(),
+                              r.getMarksMissing(),
+                              r.getLinear())));
       case CATEGORY -> new Feature.Category(column.getName(), column.getValues());
     };
   }
@@ -117,7 +121,11 @@ public final class LogData {
                       .map(
                           r ->
                               new ColumnRamps(
-                                  r.knots(), r.means(), r.deviation(), r.marksMissing(), false))
+                                  r.knots(),
+                                  r.means(),
+                                  r.deviation(),
+                                  r.marksMissing(),
+                                  r.linear()))
                       .orElse(null))
               .build();
       case Feature.Category category ->

@@ -509,6 +509,15 @@ public record RunDefinition(
     return definition.getInitialPruning() == null ? 0 : INITIAL_PRUNING_ROUND;
   }
 
+  /** The rounds that train. With noise, the remaining ones measure the model's error and bias. */
+  public int trainingRounds() {
+    Privacy privacy = definition.getPrivacy();
+    return definition.getRounds()
+        - (privacy == null
+            ? 0
+            : Math.max(privacy.getValidationRounds(), privacy.getCalibrationRounds()));
+  }
+
   public int lastRound() {
     return definition.getRounds() - 1;
   }

@@ -1,6 +1,7 @@
 package io.coppice.run;
 
 import io.coppice.learning.model.Mask;
+import java.util.Optional;
 
 /**
  * Applies the aggregates of a run to its state, round by round. Every reader must get the same
@@ -34,4 +35,9 @@ public interface ServerStep {
 
   /** Resumes from a {@link #checkpoint}. */
   default void restore(float[] checkpoint, Mask mask) {}
+
+  /** What the noisy validation sums have shown so far; empty if there were none. */
+  default Optional<NoisyScore> noisyScore() {
+    return Optional.empty();
+  }
 }

@@ -52,7 +52,7 @@ public sealed interface Feature {
 
   /**
    * A column of numbers. Without ramps it is one input, {@code (value - mean) / deviation}. With
-   * them, mean and deviation only describe it.
+   * them, that input is optional, and follows the ramps.
    *
    * @param deviation above 0
    * @param fill what a missing value counts as; empty for the mean of each input
@@ -131,13 +131,28 @@ public sealed interface Feature {
               ramps
                   .map(PiecewiseLinearEncoding::encoding)
                   .orElse(List.of(new Input(-most, most, (float) mean, (float) deviation, 0, 0))));
-      int filled = fill.isEmpty() ? 0 : ramps.map(own -> own.means().size()).orElse(1);
+      int ofValue = ramps.map(own -> own.means().size()).orElse(1);
+      if (ramps.filter(PiecewiseLinearEncoding::linear).isPresent()) {
+        inputs.add(ofValue++, linearInput());
+      }
+      int filled = fill.isEmpty() ? 0 : ofValue;
       inputs
           .subList(0, filled)
           .replaceAll(
               i ->
                   new Input(i.low, i.high, i.origin, i.divisor, i.offset, i.of((float) filling())));
       return inputs;
+    }
+
+    /** The standardised value, clipped at ten deviations. */
+    private Input linearInput() {
+      return new Input(
+          (float) (mean - 10 * deviation),
+          (float) (mean + 10 * deviation),
+          (float) mean,
+          (float) deviation,
+          0,
+          0);
     }
   }
 

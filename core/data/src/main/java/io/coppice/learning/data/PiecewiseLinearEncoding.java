@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -18,12 +19,15 @@ import java.util.SortedMap;
  * @param means of each ramp, in [0, 1]; one fewer than knots
  * @param deviation the root of the ramps' summed variances, so that each column has variance 1
  * @param marksMissing whether one more input is 1 for a missing value, and otherwise 0
+ * @param linear whether the standardised value is an input, too. A long tail has only one ramp,
+ *     which noisy training learns slowly
  */
 public record PiecewiseLinearEncoding(
     List<Double> knots,
     List<Double> means,
     double deviation,
-    @JsonProperty("marks-missing") boolean marksMissing) {
+    @JsonProperty("marks-missing") boolean marksMissing,
+    @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean linear) {
 
   private static final int MAX_RAMPS = 32;
   private static final int MAX_OF_A_TABLE = 1024;
@@ -63,6 +67,17 @@ public record PiecewiseLinearEncoding(
           knots.get(i + 1),
           knots.get(i));
     }
+  }
+
+  /** Ramps without a linear input. */
+  public PiecewiseLinearEncoding(
+      List<Double> knots, List<Double> means, double deviation, boolean marksMissing) {
+    this(knots, means, deviation, marksMissing, false);
+  }
+
+  /** The same ramps with or without a linear input. */
+  public PiecewiseLinearEncoding withLinear(boolean wanted) {
+    return new PiecewiseLinearEncoding(knots, means, deviation, marksMissing, wanted);
   }
 
   /** Leaves room for the deviation, so that no divisor is 0 or infinite in float32. */

@@ -90,7 +90,8 @@ public final class NoisyHistograms {
   }
 
   /**
-   * What to ask: a table's own proposal, with as many knots as its rows allow.
+   * What to ask: a table's own proposal, with as many knots as its rows allow. To predict a number,
+   * columns also get a linear input.
    *
    * @throws DataFormatException as {@link ValueGroup#of}
    */
@@ -104,7 +105,10 @@ public final class NoisyHistograms {
             .filter(group -> Float.isFinite(group.number()))
             .forEach(group -> counts.merge((double) group.number(), group.rows(), Long::sum));
         var ramps = PiecewiseLinearEncoding.withAtMost(ASKED_RAMPS, counts, 0);
-        finer.set(c, number.with(ramps.or(number::ramps)));
+        finer.set(
+            c,
+            number.with(
+                ramps.or(number::ramps).map(own -> own.withLinear(proposed.target().isPresent()))));
       }
     }
     return proposed.withColumns(finer).with(proposed.classes(), List.of());
@@ -205,7 +209,8 @@ public final class NoisyHistograms {
         OptionalDouble.empty(),
         PiecewiseLinearEncoding.withAtMost(
                 mostRamps, values, missing > 3 * spread ? (long) missing : 0)
-            .or(asked::ramps));
+            .or(asked::ramps)
+            .map(own -> own.withLinear(asked.ramps().orElseThrow().linear())));
   }
 
   private Target target(Moments scaled) {

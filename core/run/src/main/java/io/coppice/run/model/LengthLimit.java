@@ -49,7 +49,7 @@ final class LengthLimit {
 
   /** Takes the next aggregate, and returns whether the model must stay as it is. */
   boolean skips(int round, Values aggregate) {
-    if (!run.skipsLongSums() || RunDefinition.isProposal(round)) {
+    if (!run.skipsLongSums() || RunDefinition.isProposal(round) || round >= run.trainingRounds()) {
       return false;
     }
     double squares = 0;

@@ -4,6 +4,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.LogTensors;
+import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;
@@ -151,6 +152,11 @@ public final class ModelFold {
   /** A sentence if the sums have grown suspiciously since the fold began, without being skipped. */
   public Optional<Diagnostic> growingSums() {
     return limit.warning();
+  }
+
+  /** Like {@link ServerStep#noisyScore}. */
+  public Optional<NoisyScore> noisyScore() {
+    return server.noisyScore();
   }
 
   public Mask mask() {

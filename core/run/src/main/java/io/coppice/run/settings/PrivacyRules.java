@@ -31,6 +31,11 @@ record PrivacyRules(TrainingRun run, Problems problems) {
     partners(privacy);
     vouchers(privacy);
     problems.expect(
+        "dpsgd-table".equals(run.getAlgorithm())
+            || (privacy.getValidationRounds() == 0 && privacy.getCalibrationRounds() == 0),
+        "privacy.validation-rounds",
+        "privacy.validation-rounds and privacy.calibration-rounds need a table and privacy.epsilon; leave them out.");
+    problems.expect(
         privacy.getPatienceMillis() == null || privacy.getEpsilon() != null,
         Settings.PATIENCE,
         "Without noise, sums with and without a partner can show its rows; leave privacy.patience"

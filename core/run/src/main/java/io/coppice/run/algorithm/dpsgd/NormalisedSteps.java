@@ -1,10 +1,12 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
 import java.util.Arrays;
+import java.util.Optional;
 
 /**
  * Adam with one second moment for all parameters. So steps do not depend on the number of people,
@@ -28,8 +30,11 @@ final class NormalisedSteps implements ServerStep {
 
   private boolean isFresh = true;
 
+  private final NoisyValidation validation;
+
   NormalisedSteps(RunDefinition run) {
     this.run = run;
+    this.validation = new NoisyValidation(run);
     this.momentum = new float[run.layout().size()];
   }
 
@@ -38,6 +43,10 @@ final class NormalisedSteps implements ServerStep {
     isFresh = false;
     float[] mean = aggregate.floats();
     float[] after = before.clone();
+    if (round >= run.trainingRounds()) {
+      take(round, new Measurement(mean), after);
+      return after;
+    }
     double squares = 0;
     for (double value : mean) {
       squares += value * value;
@@ -47,7 +56,7 @@ final class NormalisedSteps implements ServerStep {
     }
     double now = squares / mean.length;
     square = (float) (square == 0 ? now : 0.9 * square + 0.1 * now);
-    int rounds = run.definition().getRounds();
+    int rounds = run.trainingRounds();
     double share = Math.min(1, 2.0 * (rounds - round) / rounds);
     double rate =
         share * run.definition().getTraining().getServerLearningRate() / Math.sqrt(square);
@@ -59,6 +68,21 @@ final class NormalisedSteps implements ServerStep {
       after[p] = (float) (kept * before[p] + rate * momentum[p]);
     }
     return after;
+  }
+
+  private void take(int round, Measurement sums, float[] model) {
+    if (TableDpSgd.validatesIn(run, round)) {
+      validation.add(sums);
+    }
+    if (TableDpSgd.calibratesIn(run, round)) {
+      int step = round - run.lastRound() + run.definition().getPrivacy().getCalibrationRounds();
+      new BiasCorrection(run).apply(step, sums, model);
+    }
+  }
+
+  @Override
+  public Optional<NoisyScore> noisyScore() {
+    return validation.score();
   }
 
   @Override

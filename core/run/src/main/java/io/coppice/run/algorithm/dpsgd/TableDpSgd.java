@@ -1,18 +1,26 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.learning.training.ClippedGradientSum;
+import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
+import io.coppice.run.UpdateShape;
 import io.coppice.schemas.Loss;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * DP-SGD for small networks on tables. Gradients get a length that keeps probabilities calibrated
- * ({@link ClippedGradientSum#byError}), and the server takes {@link NormalisedSteps}.
+ * ({@link ClippedGradientSum#byError}), and the server takes {@link NormalisedSteps}. The last
+ * rounds may be a {@link Measurement} instead.
  */
 public final class TableDpSgd extends DpSgd {
 
@@ -50,6 +58,59 @@ public final class TableDpSgd extends DpSgd {
         "Algorithm %s has its own optimiser and loss; leave out training.server-optimiser and"
             + " model.loss, or set algorithm to dpsgd.",
         NAME);
+  }
+
+  @Override
+  public void check(RunDefinition run, Problems problems) {
+    super.check(run, problems);
+    int measuring = run.definition().getRounds() - run.trainingRounds();
+    if (measuring == 0) {
+      return;
+    }
+    int free = run.lastRound() - (run.decisions().count() == 0 ? 0 : run.decisions().last());
+    problems.expect(
+        measuring <= free,
+        "privacy.validation-rounds",
+        "privacy.validation-rounds and privacy.calibration-rounds must be at most %d, because training and pruning come first.",
+        free);
+    problems.expect(
+        ImportedNetwork.isBuiltIn(run.definition()) && !run.dataSpec().columns().isEmpty(),
+        "privacy.validation-rounds",
+        "privacy.validation-rounds and privacy.calibration-rounds need a table and a built-in network; leave them out.");
+    problems.expect(
+        !calibratesIn(run, run.lastRound()) || run.dataSpec().target().isPresent(),
+        "privacy.calibration-rounds",
+        "privacy.calibration-rounds needs a number to predict; leave it out.");
+  }
+
+  static boolean validatesIn(RunDefinition run, int round) {
+    return run.lastRound() - round < run.definition().getPrivacy().getValidationRounds();
+  }
+
+  static boolean calibratesIn(RunDefinition run, int round) {
+    return run.lastRound() - round < run.definition().getPrivacy().getCalibrationRounds();
+  }
+
+  @Override
+  public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
+    return round >= run.trainingRounds() && round <= run.lastRound()
+        ? new UpdateShape(run.shards(), Measurement.VALUES, 0)
+        : super.shape(run, round, mask);
+  }
+
+  @Override
+  public int mostValues(RunDefinition run) {
+    return Math.max(
+        run.layout().size(), run.trainingRounds() > run.lastRound() ? 0 : Measurement.VALUES);
+  }
+
+  @Override
+  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    ClientWork training = super.client(run, agentId, data, device);
+    return (model, turn) ->
+        model.nextRound() < run.trainingRounds()
+            ? training.compute(model, turn)
+            : Optional.of(device.compute(() -> MeasuringWork.measure(run, model, data)));
   }
 
   @Override

@@ -1,0 +1,149 @@
+package io.coppice.run.algorithm.dpsgd;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.training.CappedError;
+import io.coppice.learning.training.Predictor;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.Values;
+import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
+import io.coppice.run.privacy.FixedPoint;
+import io.coppice.run.privacy.GaussianAccountant;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.function.IntToDoubleFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * An agent's part of a {@link Measurement}. A record is either held out and adds its error, or is a
+ * training record and adds its residual. Both vectors have at most length 1, like a gradient, so
+ * the round costs the same budget as any other.
+ */
+final class MeasuringWork {
+
+  /**
+   * A record's errors of model and guess are shortened together to this length, so their ratio
+   * stays.
+   */
+  private static final double ERROR_LENGTH = 2;
+
+  private static final double ERROR_CAP = 100;
+
+  /**
+   * Length 1 as a whole number. In a sum of floats, one record could change how the others are
+   * rounded.
+   */
+  private static final double ONE = 0x1p30;
+
+  private static final int BATCH = 64;
+
+  private final RunDefinition run;
+  private final RunModel model;
+  private final Map<Sum, Long> sums = new EnumMap<>(Sum.class);
+
+  private MeasuringWork(RunDefinition run, RunModel model) {
+    this.run = run;
+    this.model = model;
+  }
+
+  static ClientUpdate measure(RunDefinition run, RunModel model, AgentData data) {
+    long start = System.nanoTime();
+    MeasuringWork work = new MeasuringWork(run, model);
+    if (TableDpSgd.validatesIn(run, model.nextRound())) {
+      data.holdOut().ifPresent(work::addErrors);
+    }
+    if (TableDpSgd.calibratesIn(run, model.nextRound())) {
+      work.addResiduals(data.train());
+    }
+    return ClientUpdate.of(model, new Values.Mean(work.copies()), ClientUpdate.secondsSince(start));
+  }
+
+  private void addErrors(Dataset heldOut) {
+    CappedError capped = new CappedError(run.architecture(), run.loss(), ERROR_CAP);
+    double[] errors = capped.of(model.parameters(), model.mask(), heldOut);
+    double[] guessing = capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), heldOut);
+    for (int i = 0; i < errors.length; i++) {
+      add(
+          Map.of(
+              Sum.ERROR, errors[i] / ERROR_LENGTH, Sum.GUESSING_ERROR, guessing[i] / ERROR_LENGTH));
+    }
+  }
+
+  private void addResiduals(Dataset data) {
+    float[] outputs = outputs(data);
+    BiasCorrection correction = new BiasCorrection(run);
+    for (int[] samples : data.records()) {
+      int[] known = IntStream.of(samples).filter(data::isKnown).toArray();
+      add(correction.ofRecord(mean(known, i -> outputs[i]), mean(known, data::targetValue)));
+    }
+  }
+
+  private static double mean(int[] samples, IntToDoubleFunction value) {
+    return IntStream.of(samples).mapToDouble(value).average().orElse(Double.NaN);
+  }
+
+  private float[] outputs(Dataset data) {
+    float[] outputs = new float[data.size()];
+    try (Predictor predictor =
+        new Predictor(
+            run.architecture(),
+            run.loss(),
+            model.parameters(),
+            model.mask(),
+            BATCH,
+            KernelPolicy.USUAL)) {
+      for (int i = 0; i < outputs.length; i++) {
+        if (i % BATCH == 0) {
+          predictor.read(data, i, Math.min(BATCH, outputs.length - i));
+          predictor.compute();
+        }
+        outputs[i] = predictor.logit(i % BATCH, 0);
+      }
+    }
+    return outputs;
+  }
+
+  /**
+   * Clips a record's vector to length 1. One that is not finite, as without a label, adds nothing.
+   */
+  private void add(Map<Sum, Double> record) {
+    double length = length(record.values());
+    if (Double.isFinite(length)) {
+      record.forEach(
+          (sum, value) -> sums.merge(sum, (long) (ONE * value / Math.max(1, length)), Long::sum));
+    }
+  }
+
+  private static double length(Collection<? extends Number> vector) {
+    return Math.sqrt(vector.stream().mapToDouble(value -> Math.pow(value.doubleValue(), 2)).sum());
+  }
+
+  /**
+   * Sums beyond {@code privacy.range} shrink together, so their ratios stay. That is a projection
+   * onto a ball, which never moves two vectors apart. Rounding may, by one unit in each value, so a
+   * record gets that much less than the sensitivity.
+   */
+  private float[] copies() {
+    double ofRecord =
+        Math.max(
+            0,
+            GaussianAccountant.sensitivity(run, model.nextRound())
+                - Math.ceil(Math.sqrt(Measurement.VALUES)));
+    double range = run.definition().getPrivacy().getRange() / FixedPoint.deltaUnit(run);
+    double scale =
+        Math.min(ofRecord / ONE / Math.sqrt(Measurement.COPIES), range / length(sums.values()));
+    long[] numbers =
+        Stream.of(Sum.values())
+            .flatMap(
+                sum -> Collections.nCopies(Measurement.COPIES, sums.getOrDefault(sum, 0L)).stream())
+            .mapToLong(sum -> Math.round(scale * sum))
+            .toArray();
+    return FixedPoint.withinRange(run, numbers, _ -> {});
+  }
+}
