@@ -78,7 +78,7 @@ public record AgentData(
    * @param checkPeople gets their number, in a private run without differential privacy
    */
   AgentData preprocess(RunDefinition run, IntConsumer checkPeople) {
-    Dataset fitted = run.fitToTrain(train);
+    Dataset fitted = run.preprocessToTrain(train);
     Split rows = split(run);
     if (!run.isPrivate()) {
       return with(

@@ -91,7 +91,7 @@ public record StatisticsReport(TableStatistics statistics) {
         .toList();
   }
 
-  /** With aligned columns. */
+  /** The report as a table for a terminal. */
   public String text() {
     TextTable table = new TextTable(2, HEAD.toArray(String[]::new));
     for (List<String> line : lines()) {
@@ -122,6 +122,9 @@ public record StatisticsReport(TableStatistics statistics) {
             .objectNode()
             .put("rows", statistics.rows())
             .put("rounding", String.join(" ", caveats()));
+    statistics
+        .caveats()
+        .forEach(caveat -> json.withArrayProperty("diagnostics").add(caveat.toJson()));
     for (Distribution column : statistics.all()) {
       ObjectNode one =
           json.withArrayProperty("columns")
