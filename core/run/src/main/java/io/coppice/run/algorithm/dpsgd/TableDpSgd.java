@@ -10,6 +10,7 @@ import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.UpdateShape;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ServerOptimiser;
@@ -37,11 +38,11 @@ public final class TableDpSgd extends DpSgd {
   }
 
   @Override
-  public List<Choice> defaults() {
+  public List<Choice<?>> defaults() {
     return withOneStep(
-        new Choice("rounds", "50", "more rounds need more noise"),
-        new Choice("training.server-learning-rate", "0.05", "the usual change of a weight"),
-        new Choice("training.weight-decay", "0.15", "it lets the model forget noise"));
+        new Choice<>(Settings.ROUNDS, 50, "more rounds need more noise"),
+        new Choice<>(Settings.SERVER_LEARNING_RATE, 0.05, "the usual change of a weight"),
+        new Choice<>(Settings.WEIGHT_DECAY, 0.15, "it lets the model forget noise"));
   }
 
   @Override
@@ -54,7 +55,7 @@ public final class TableDpSgd extends DpSgd {
     problems.expect(
         run.getTraining().getServerOptimiser() == ServerOptimiser.ADAM
             && run.getLoss() != Loss.BCE_WITH_LOGITS,
-        "algorithm",
+        Settings.ALGORITHM,
         "Algorithm %s has its own optimiser and loss; leave out training.server-optimiser and"
             + " model.loss, or set algorithm to dpsgd.",
         NAME);
@@ -67,20 +68,32 @@ public final class TableDpSgd extends DpSgd {
     if (measuring == 0) {
       return;
     }
-    int free = run.lastRound() - (run.decisions().count() == 0 ? 0 : run.decisions().last());
+    int free = maxMeasuringRounds(run);
     problems.expect(
         measuring <= free,
-        "privacy.validation-rounds",
+        Settings.VALIDATION_ROUNDS,
         "privacy.validation-rounds and privacy.calibration-rounds must be at most %d, because training and pruning come first.",
         free);
     problems.expect(
-        ImportedNetwork.isBuiltIn(run.definition()) && !run.dataSpec().columns().isEmpty(),
-        "privacy.validation-rounds",
+        canMeasure(run),
+        Settings.VALIDATION_ROUNDS,
         "privacy.validation-rounds and privacy.calibration-rounds need a table and a built-in network; leave them out.");
     problems.expect(
         !calibratesIn(run, run.lastRound()) || run.dataSpec().target().isPresent(),
-        "privacy.calibration-rounds",
+        Settings.CALIBRATION_ROUNDS,
         "privacy.calibration-rounds needs a number to predict; leave it out.");
+  }
+
+  /** Whether a run may have rounds of validation or calibration. */
+  public static boolean canMeasure(RunDefinition run) {
+    return isOf(run.definition())
+        && ImportedNetwork.isBuiltIn(run.definition())
+        && !run.dataSpec().columns().isEmpty();
+  }
+
+  /** The rounds that follow both the first step and the last mask decision. */
+  public static int maxMeasuringRounds(RunDefinition run) {
+    return run.lastRound() - (run.decisions().count() == 0 ? 0 : run.decisions().last());
   }
 
   static boolean validatesIn(RunDefinition run, int round) {
