@@ -3,6 +3,7 @@ package io.coppice.pruning;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.LogTensors;
+import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
@@ -26,6 +27,7 @@ import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunContext;
@@ -322,6 +324,7 @@ final class RunPublisher extends RunWorker {
         writer.sendMetric(log.serdes(), new SumSkipped(round));
         writer.commit();
       }
+      follower.fold().noisyScore().ifPresent(score -> publish(round, score));
       if (RunDefinition.isProposal(round)) {
         due = new Due(folded.closed(), folded.proposed(), null, null);
       } else if (run.newMaskAfter(round)) {
@@ -331,6 +334,18 @@ final class RunPublisher extends RunWorker {
         checkpointDue = true;
       }
     }
+  }
+
+  private void publish(int round, NoisyScore score) {
+    writer.begin();
+    writer.sendMetric(
+        log.serdes(),
+        RoundValidated.newBuilder()
+            .setRound(round)
+            .setError(score.error())
+            .setStandardError(score.standardError())
+            .build());
+    writer.commit();
   }
 
   @Override

@@ -6,6 +6,7 @@ import static io.coppice.run.settings.Settings.AGENT_QUORUM;
 import static io.coppice.run.settings.Settings.AGGREGATE_ENCODING;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.BITS;
+import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.CLASS_WEIGHTS;
 import static io.coppice.run.settings.Settings.CLIP;
@@ -40,6 +41,7 @@ import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
 import static io.coppice.run.settings.Settings.TARGET_COST;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
+import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
@@ -272,7 +274,8 @@ public final class Continuation {
 
   /** The settings of an earlier run that do not suit the draft. */
   private static Set<Setting<?>> dropped(RunDraft draft, TrainingRun run) {
-    Set<Setting<?>> dropped = new HashSet<>(List.of(EPSILON, STATISTICS_EPSILON));
+    Set<Setting<?>> dropped =
+        new HashSet<>(List.of(EPSILON, STATISTICS_EPSILON, VALIDATION_ROUNDS, CALIBRATION_ROUNDS));
     if (draft.facts().members().isPresent() && draft.isPrivate()) {
       dropped.addAll(MEMBERS);
     }

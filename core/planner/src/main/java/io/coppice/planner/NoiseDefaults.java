@@ -1,6 +1,7 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.ALGORITHM;
+import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
@@ -11,9 +12,11 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
+import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
@@ -47,6 +50,8 @@ public final class NoiseDefaults {
   private static final int FOR_HIDDEN_LAYER = 1000;
 
   private static final double MIN_EPSILON = 0.1;
+
+  private static final int MIN_ROUNDS = 15;
 
   private NoiseDefaults() {}
 
@@ -121,6 +126,50 @@ public final class NoiseDefaults {
           RANGE,
           Moments.rounded(Math.min(people / 200.0, 1000), 2),
           "about %,d people".formatted(people));
+    }
+  }
+
+  /**
+   * Gives the last rounds to validation and calibration. A series that began without them stays so:
+   * its model knows all rows, and its partners may have an earlier version.
+   */
+  static void chooseMeasuring(RunDraft draft) {
+    if (!draft.hasDifferentialPrivacy()) {
+      return;
+    }
+    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).build(), 0);
+    Optional<RunDefinition> earlier = draft.facts().previous().map(Facts.Previous::source);
+    boolean mayValidate = earlier.map(RunDefinition::holdsOut).orElse(true);
+    if (run.holdsOut() && !mayValidate) {
+      throw UserError.badInput(
+          "Run %s has trained on all rows, so none can validate its model; leave %s out, or start without --from.",
+          earlier.orElseThrow().id(), VALIDATION_ROUNDS);
+    }
+    if (!TableDpSgd.canMeasure(run)) {
+      return;
+    }
+    int rounds = run.definition().getRounds();
+    int most = TableDpSgd.maxMeasuringRounds(run);
+    if (mayValidate) {
+      draft.choose(
+          VALIDATION_ROUNDS,
+          Math.min(most, Math.ceilDiv(rounds, 10)),
+          "the partners score the model on held-out records");
+    }
+    if (run.dataSpec().target().isPresent()
+        && (mayValidate
+            || earlier.filter(one -> one.trainingRounds() <= one.lastRound()).isPresent())) {
+      draft.choose(
+          CALIBRATION_ROUNDS,
+          Math.min(most, Math.ceilDiv(rounds, 6)),
+          "clipped gradients learn the median instead of the mean");
+    }
+    if (earlier.isEmpty() && rounds < MIN_ROUNDS) {
+      draft.tell(
+          Diagnostic.warning(
+              "few-noisy-rounds",
+              "With noise, a round is a single gradient step, so the model may learn little in %s. Leave --rounds out; more rounds cost the same epsilon.",
+              Figures.count(rounds, "round")));
     }
   }
 

@@ -38,6 +38,7 @@ public final class RunPlanner {
           TrainingDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,
+          NoiseDefaults::chooseMeasuring,
           TrainingDefaults::choosePatience,
           RunPlanner::chooseEncoding,
           CoalitionDefaults::chooseDeadlines);

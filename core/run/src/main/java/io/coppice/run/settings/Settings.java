@@ -288,6 +288,24 @@ public final class Settings {
               "set with --data",
               "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"));
 
+  public static final Setting<Integer> VALIDATION_ROUNDS =
+      add(
+          Setting.optional(
+                  "privacy.validation-rounds",
+                  atLeast(0),
+                  "a tenth with dpsgd-table",
+                  "Last rounds, which score the model on held-out records")
+              .otherwise(_ -> 0));
+
+  public static final Setting<Integer> CALIBRATION_ROUNDS =
+      add(
+          Setting.optional(
+                  "privacy.calibration-rounds",
+                  atLeast(0),
+                  "a sixth with dpsgd-table and data.target",
+                  "Last rounds, which correct the bias of predicted numbers")
+              .otherwise(_ -> 0));
+
   public static final Setting<Integer> PARTNER_QUORUM =
       add(
           Setting.optional(

@@ -55,9 +55,6 @@ public final class ValidationCurve {
   public void take(RoundValidated event) {
     if (run.hasDifferentialPrivacy() && run.holdsOut()) {
       add(new ValidationScore(event.getRound(), event.getError(), event.getStandardError(), 1));
-      if (event.getStartError() != null) {
-        add(new ValidationScore(-1, event.getStartError(), event.getStandardError(), 1));
-      }
     }
   }
 
