@@ -135,6 +135,7 @@ public final class RunStarter {
     List<Diagnostic> aboutData = new ArrayList<>();
     options.data().ifPresent(path -> facts = facts.with(read(path, given, aboutData)));
     Plan plan = RunPlanner.plan(given, facts); // finds mistakes before anybody is asked
+    facts.data().ifPresent(data -> DataDefaults.checkCanPublish("--data", data.own()));
     tellAboutData(aboutData);
     tell(plan);
     if (plan.statistics().isPresent() && options.dryRun()) {
@@ -270,7 +271,7 @@ public final class RunStarter {
             "--data", () -> Datasets.open(path, Split.TRAIN, DataDefaults.label(given)).labelled());
     Dataset own = DataDefaults.shaped(found, given);
     Proposal proposal = UserError.reading("--data", own::proposal);
-    DataDefaults.checkCanPublish("--data", own);
+
     notes.addAll(own.notes());
     notes.addAll(proposal.notes());
     return new Facts.Data(own, proposal.spec());
