@@ -23,7 +23,7 @@ import java.util.Optional;
 final class CoalitionDefaults {
 
   /** Of a large coalition. Each further one adds noise, and halts the run while it is away. */
-  private static final int USUAL_KEEPERS = 3;
+  static final int USUAL_KEEPERS = 3;
 
   /** 64 kbit/s. */
   private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;

@@ -63,6 +63,13 @@ record DefinitionBuilder(RunDraft draft) {
     refuse(DefinitionValidator.problems(run));
     refuse(DefinitionValidator.refusals(run));
     if (run.getPrivacy() != null) {
+      Integer asked = run.getParticipation().getParticipants();
+      if (asked != null && asked < run.getPrivacy().getQuorum()) {
+        throw error(
+            Settings.PARTICIPANTS,
+            "agents.participants is %d; it must be at least privacy.quorum, %d, or each round would wait for its deadline."
+                .formatted(asked, run.getPrivacy().getQuorum()));
+      }
       // Readers leave this out: they read definitions often, and keepers check every voucher.
       Failures.throwIf(
           Voucher.fault(run, draft.facts().today()),

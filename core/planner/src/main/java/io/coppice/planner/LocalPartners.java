@@ -45,7 +45,10 @@ public final class LocalPartners {
         agentIds(count),
         IntStream.range(0, count)
             .mapToObj(
-                p -> count <= 26 ? "partner-" + (char) ('a' + p) : "partner-" + agentId(p, count))
+                p ->
+                    count <= 26
+                        ? "partner-" + (char) ('a' + p)
+                        : String.format(Locale.ROOT, "partner-%05d", p))
             .toList(),
         keys);
   }

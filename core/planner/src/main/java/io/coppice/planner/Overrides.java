@@ -179,6 +179,12 @@ public final class Overrides {
         .with(POLICY, name);
   }
 
+  /** A copy for a private run without noise, whose rounds need all partners. */
+  public Overrides withoutNoise() {
+    Set<Setting<?>> needNoise = Set.of(EPSILON, Settings.PARTNER_QUORUM, Settings.PARTNER_PATIENCE);
+    return only(setting -> !needNoise.contains(setting)).with(PRIVACY, true);
+  }
+
   Overrides only(Predicate<Setting<?>> isKept) {
     Overrides copy = new Overrides();
     copy.given.putAll(given);

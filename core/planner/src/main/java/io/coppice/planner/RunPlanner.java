@@ -54,7 +54,13 @@ public final class RunPlanner {
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
-    PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(draft::tell);
+    // Exact statistics may still change the number of rounds.
+    if (draft.statistics().isEmpty()
+        || facts.sums().isPresent()
+        || given.has(Settings.ROUNDS)
+        || draft.hasDifferentialPrivacy()) {
+      PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(draft::tell);
+    }
     return plan(draft, run);
   }
 

@@ -8,6 +8,7 @@ import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.run.Choice;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;
 import java.util.List;
@@ -71,6 +72,18 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites) {
               "%d sites share %d agents. For one agent each, add --agents %1$d.",
               sites.size(),
               shares));
+    }
+    if (draft.isPrivate() && sites.size() > DefinitionValidator.MAX_KEEPERS) {
+      // A coalition of these sites has few keepers, even if they share ten agents here.
+      draft
+          .facts()
+          .members()
+          .ifPresent(
+              members ->
+                  draft.choose(
+                      Settings.KEEPERS,
+                      members.names().subList(0, CoalitionDefaults.USUAL_KEEPERS),
+                      "as with so many partners"));
     }
     if (draft.isPrivate() && shares < Settings.MIN_PARTNERS) {
       draft.derive(AGENTS, Settings.MIN_PARTNERS, "the minimum of a private run");

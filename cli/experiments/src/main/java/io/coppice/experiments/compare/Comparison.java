@@ -102,7 +102,11 @@ public final class Comparison {
     List<TrainingRun> runs =
         options.policies.stream().map(policy -> plan(policy, UNKNOWN).definition()).toList();
     runs.forEach(data::share);
-    data.plan().diagnostics().stream().filter(Diagnostic::isWarning).forEach(out::println);
+    options.policies.stream()
+        .flatMap(policy -> plan(policy, UNKNOWN).diagnostics().stream())
+        .distinct()
+        .filter(Diagnostic::isWarning)
+        .forEach(out::println);
     data.prepare("--out", options.out, openLogFile);
     DiskSpace.warning("--out", options.out, runs).ifPresent(out::println);
     say("Comparing %s", String.join(", ", options.policies));

@@ -29,7 +29,6 @@ import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.Settings;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
@@ -238,7 +237,7 @@ public record Demo(
     say("%nTraining again without noise, for comparison ...");
     Demo plain =
         new Demo(
-            given.with(Settings.EPSILON, null).with(Settings.PRIVACY, true),
+            given.withoutNoise(),
             purpose,
             dataOptions,
             directory.resolve("without-noise"),

@@ -53,6 +53,7 @@ public final class DiskSpace {
     Integer participants = settings.getParticipation().getParticipants();
     double agents =
         participants == null ? settings.getParticipation().getExpectedAgents() : participants;
+    agents += run.isPrivate() ? run.keepers().size() : 0; // each uploads as much as an agent
     double rounds = settings.getRounds();
     double uploads = IntStream.rangeClosed(0, run.lastRound()).filter(run::uploadsIn).count();
     double checkpoints = 1 + uploads + rounds / settings.getCheckpointEvery();

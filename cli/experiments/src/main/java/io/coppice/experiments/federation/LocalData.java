@@ -123,7 +123,8 @@ public final class LocalData {
               own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
     } else if (first.statistics().isPresent()) {
       sums = Optional.of(sumAhead(first.statistics().get()));
-    } else if (given.isPrivate()) {
+    }
+    if (given.isPrivate() && statistics().isEmpty()) {
       // Without statistics, an operator knows only the size of its own data.
       facts =
           facts.with(
@@ -176,15 +177,20 @@ public final class LocalData {
 
   /**
    * The training data of each agent. If a private run needs more agents, the largest share is
-   * halved.
+   * divided.
    */
   private List<Dataset> split(TrainingRun run) {
     List<Dataset> shares =
         new ArrayList<>(split(partitioner, train, simulation.shares(given), run));
-    while (shares.size() < run.getParticipation().getExpectedAgents()) {
+    if (shares.size() < run.getParticipation().getExpectedAgents()) {
       Dataset largest = largest(shares);
       shares.remove(largest);
-      shares.addAll(split(Partitioners.parse("iid"), largest, 2, run));
+      shares.addAll(
+          split(
+              Partitioners.parse("iid"),
+              largest,
+              run.getParticipation().getExpectedAgents() - shares.size(),
+              run));
     }
     return shares;
   }
