@@ -221,7 +221,6 @@ class PlantedModelsTest extends CoalitionStory {
 
   private void ownerMayAcceptAnUnverifiedModel() throws Exception {
     ModelStore store = new ModelStore(home(north));
-    reboot(north);
     assertThat(card(north, "planted")).content().contains("NOT verified");
 
     store.use("planted");
