@@ -106,8 +106,8 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
             for low, high, mean in zip(knots[:-1], knots[1:], ramps["means"], strict=True)]
         if ramps.get("linear"):
             centre, spread = column["mean"], column["deviation"]
-            clipped = values.clip(np.float32(centre - 10 * spread), np.float32(centre + 10 * spread))
-            inputs.append((clipped - np.float32(centre)) / np.float32(spread))
+            clipped = values.clip(np.float32(centre - 15 * spread), np.float32(centre + 15 * spread))
+            inputs.append((clipped - np.float32(centre)) / np.float32(spread / 2))
     else:
         inputs = [(values - np.float32(column["mean"])) / np.float32(column["deviation"])]
     return [*(np.where(np.isnan(values), 0, one) for one in inputs), *marker]

@@ -144,13 +144,16 @@ public sealed interface Feature {
       return inputs;
     }
 
-    /** The standardised value, clipped at ten deviations. */
+    /**
+     * Twice the standardised value, so that it learns faster than the ramps. It ends at 15
+     * deviations.
+     */
     private Input linearInput() {
       return new Input(
-          (float) (mean - 10 * deviation),
-          (float) (mean + 10 * deviation),
+          (float) (mean - 15 * deviation),
+          (float) (mean + 15 * deviation),
           (float) mean,
-          (float) deviation,
+          (float) (deviation / 2),
           0,
           0);
     }

@@ -67,10 +67,22 @@ public final class NoisyHistograms {
   private final int peopleAt;
 
   /**
+   * Linear inputs need deviations that include the tails. Earlier questions have none, and keep
+   * their results.
+   */
+  private final boolean keepsTails;
+
+  /**
    * @param asked its knots give the cells, and its words and classes stay
    */
   public NoisyHistograms(DataSpec asked) {
     this.asked = asked;
+    this.keepsTails =
+        asked.columns().stream()
+            .anyMatch(
+                column ->
+                    column instanceof Feature.Number number
+                        && number.ramps().filter(PiecewiseLinearEncoding::linear).isPresent());
     List<Feature> unscaled = new ArrayList<>();
     int input = 0;
     int first = 0;
@@ -246,10 +258,12 @@ public final class NoisyHistograms {
    * The cells of a column: one for each edge, because codes and zeros are frequent, one for each
    * gap, and the last one for missing values. Edges are the knots, and ever wider steps outside.
    */
-  private static final class Cells {
+  private final class Cells {
 
-    /** On each side, from an eighth of the knots' range to 64 times that range. */
-    private static final int OUTER = 19;
+    /**
+     * Edges on each side, up to 64 times the knots' range. A thin tail shows only in wide cells.
+     */
+    private final int outer = keepsTails ? 8 : 19;
 
     /** The people in a gap are spread over so many values. */
     private static final int PLACES = 4;
@@ -262,14 +276,16 @@ public final class NoisyHistograms {
     Cells(int input, int first, List<Double> knots) {
       this.input = input;
       this.first = first;
-      edges = new double[knots.size() + 2 * OUTER];
+      edges = new double[knots.size() + 2 * outer];
       for (int k = 0; k < knots.size(); k++) {
-        edges[OUTER + k] = knots.get(k);
+        edges[outer + k] = knots.get(k);
       }
-      for (int k = 0; k < OUTER; k++) {
-        double distance = (knots.getLast() - knots.getFirst()) * StrictMath.pow(2, k / 2.0 - 3);
-        edges[OUTER - 1 - k] = knots.getFirst() - distance;
-        edges[OUTER + knots.size() + k] = knots.getLast() + distance;
+      for (int k = 0; k < outer; k++) {
+        double distance =
+            (knots.getLast() - knots.getFirst())
+                * StrictMath.pow(2, keepsTails ? k - 1 : k / 2.0 - 3);
+        edges[outer - 1 - k] = knots.getFirst() - distance;
+        edges[outer + knots.size() + k] = knots.getLast() + distance;
       }
       compared = floats(edges.length, e -> edges[e]);
     }
@@ -290,22 +306,43 @@ public final class NoisyHistograms {
     /** People by value, without the cells that may hold nothing but noise. */
     SortedMap<Double, Long> values(double[] counts, double spread) {
       SortedMap<Double, Long> values = new TreeMap<>();
+      int lowest = endOfTail(counts, spread, 2 * outer - 1, -2);
+      int highest = endOfTail(counts, spread, length() - 1 - 2 * outer, 2);
       for (int cell = 0; cell < length() - 1; cell++) {
         double low = edges[cell / 2];
         double high = edges[(cell + 1) / 2];
         boolean isEdge = cell % 2 == 0;
-        boolean isInside = cell >= 2 * OUTER && cell < length() - 1 - 2 * OUTER;
+        boolean isInside = cell >= 2 * outer && cell < length() - 1 - 2 * outer;
         if (isEdge && isInside) {
           values.merge(low, AT_KNOT, Long::sum);
         }
         // Far outside, a false count would ruin the deviation.
-        double least = spread * (!isInside ? 5 : isEdge ? 2 : 1);
+        double least =
+            spread * (isEdge ? (isInside ? 2 : 5) : cell >= lowest && cell <= highest ? 1 : 5);
         long each = Math.round(counts[first + cell] / PLACES);
         for (int place = 0; place < PLACES && each > 0 && counts[first + cell] > least; place++) {
           values.merge(low + (high - low) * (place + 0.5) / PLACES, each, Long::sum);
         }
       }
       return values;
+    }
+
+    /**
+     * The last gap of a tail whose cells stand out from the noise together, even if none does alone
+     * (Page's CUSUM). Without a tail, the gap before {@code from}.
+     */
+    private int endOfTail(double[] counts, double spread, int from, int step) {
+      int end = from - step;
+      double excess = 0;
+      double largest = 0;
+      for (int cell = from; keepsTails && cell > 0 && cell < length() - 1; cell += step) {
+        excess += counts[first + cell] - 1.3 * spread;
+        if (excess > largest) {
+          largest = excess;
+          end = cell;
+        }
+      }
+      return end;
     }
   }
 }

@@ -18,7 +18,7 @@ import java.util.Map;
 final class BiasCorrection {
 
   /** A lower limit would miss the largest amounts, and a higher one needs more noise. */
-  private static final double MAX_RESIDUAL = 10;
+  private static final double MAX_RESIDUAL = 20;
 
   private static final double MAX_OUTPUT = 3;
 
@@ -28,13 +28,18 @@ final class BiasCorrection {
   private static final double OF_OTHERS = 0.5;
 
   /** The expected square of the bias before the first measurement. */
-  private static final double PRIOR_VARIANCE = 0.04;
+  private static final double PRIOR_VARIANCE = 0.25;
 
-  /** With the limits of the stretch, this bounds what a lying partner can do. */
-  private static final double MAX_BIAS = 0.5;
+  /** All rounds together stay within these limits, whatever a partner sends. */
+  private static final double MIN_FACTOR = 0.5;
 
-  private static final double MIN_STRETCH = -0.5;
-  private static final double MAX_STRETCH = 2;
+  private static final double MAX_FACTOR = 3;
+  private static final double MAX_OFFSET = 1.5;
+
+  /**
+   * The values that a checkpoint holds: the rounds so far, their factor minus 1, and their offset.
+   */
+  static final int STATE = 3;
 
   /** The output that means the number 0. */
   private final double zero;
@@ -75,26 +80,31 @@ final class BiasCorrection {
    * Corrects a model in place. Amounts are multiplied, so that small ones stay small. The more
    * predictions are negative, the more of the correction is added instead.
    *
-   * @param step which calibration round this is, from 1
+   * @param state {@link #STATE} values, zeros at first; they are updated
    */
-  void apply(int step, Measurement sums, float[] model) {
+  void apply(Measurement sums, float[] state, float[] model) {
     double records = sums.of(Sum.RECORDS) / OF_OTHERS;
     if (records <= 0) {
       return;
     }
     double noise = MAX_RESIDUAL * MAX_RESIDUAL * sums.variance() / (records * records);
-    double gain = 1 / (step + noise / PRIOR_VARIANCE);
-    double residual =
-        Math.clamp(MAX_RESIDUAL * sums.of(Sum.RESIDUAL) / records, -MAX_BIAS, MAX_BIAS);
-    double output =
-        Math.clamp(MAX_OUTPUT * sums.of(Sum.OUTPUT) / OF_OUTPUT / records, -MAX_BIAS, MAX_BIAS);
+    state[0]++;
+    double gain = 1 / (state[0] + noise / PRIOR_VARIANCE);
+    double residual = MAX_RESIDUAL * sums.of(Sum.RESIDUAL) / records;
+    double output = MAX_OUTPUT * sums.of(Sum.OUTPUT) / OF_OUTPUT / records;
     double mean = output - zero;
     double size = mean + 2 * Math.max(0, sums.of(Sum.BELOW_ZERO) / OF_OTHERS / records);
-    double stretch =
-        mean > 0 ? gain * Math.clamp(residual * mean / (size * size), MIN_STRETCH, MAX_STRETCH) : 0;
+    double wanted = mean > 0 ? 1 + gain * residual * mean / (size * size) : 1;
+    double before = 1.0 + state[1];
+    double factor = Math.clamp(wanted, MIN_FACTOR / before, MAX_FACTOR / before);
+    double offset =
+        Math.clamp(
+            factor * state[2] + (1 - factor) * output + gain * residual, -MAX_OFFSET, MAX_OFFSET);
     for (int i = weights.offset(); i < weights.end(); i++) {
-      model[i] = (float) (model[i] + stretch * model[i]);
+      model[i] = (float) (factor * model[i]);
     }
-    model[bias] = (float) (model[bias] + stretch * (model[bias] - output) + gain * residual);
+    model[bias] = (float) (factor * ((double) model[bias] - state[2]) + offset);
+    state[1] = (float) (factor * before - 1);
+    state[2] = (float) offset;
   }
 }

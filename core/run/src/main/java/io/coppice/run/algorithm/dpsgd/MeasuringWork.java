@@ -27,13 +27,14 @@ import java.util.stream.Stream;
  */
 final class MeasuringWork {
 
-  /**
-   * A record's errors of model and guess are shortened together to this length, so their ratio
-   * stays.
-   */
+  /** The length of a record's two errors, of model and guess, that counts as 1. */
   private static final double ERROR_LENGTH = 2;
 
-  private static final double ERROR_CAP = 100;
+  private static final double MAX_GUESSING_ERROR = 1.5;
+  private static final double MAX_GAIN = 4;
+
+  /** The error of an answer that is no number. */
+  private static final double ERROR_CAP = 1e6;
 
   /**
    * Length 1 as a whole number. In a sum of floats, one record could change how the others are
@@ -69,9 +70,16 @@ final class MeasuringWork {
     double[] errors = capped.of(model.parameters(), model.mask(), heldOut);
     double[] guessing = capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), heldOut);
     for (int i = 0; i < errors.length; i++) {
+      // Separate caps would hide what the model gains on rare large amounts. So the gain has a
+      // wider one.
+      double baseline = Math.min(guessing[i], MAX_GUESSING_ERROR);
+      double gain = (guessing[i] - errors[i]) * Math.min(1, MAX_GAIN / guessing[i]);
       add(
           Map.of(
-              Sum.ERROR, errors[i] / ERROR_LENGTH, Sum.GUESSING_ERROR, guessing[i] / ERROR_LENGTH));
+              Sum.ERROR,
+              Math.max(0, baseline - gain) / ERROR_LENGTH,
+              Sum.GUESSING_ERROR,
+              baseline / ERROR_LENGTH));
     }
   }
 

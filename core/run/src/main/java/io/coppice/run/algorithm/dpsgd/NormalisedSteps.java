@@ -32,8 +32,13 @@ final class NormalisedSteps implements ServerStep {
 
   private final NoisyValidation validation;
 
+  /** The state of the {@link BiasCorrection}; empty without one. */
+  private final float[] correction;
+
   NormalisedSteps(RunDefinition run) {
     this.run = run;
+    this.correction =
+        new float[TableDpSgd.calibratesIn(run, run.lastRound()) ? BiasCorrection.STATE : 0];
     this.validation = new NoisyValidation(run);
     this.momentum = new float[run.layout().size()];
   }
@@ -75,8 +80,8 @@ final class NormalisedSteps implements ServerStep {
       validation.add(sums);
     }
     if (TableDpSgd.calibratesIn(run, round)) {
-      int step = round - run.lastRound() + run.definition().getPrivacy().getCalibrationRounds();
-      new BiasCorrection(run).apply(step, sums, model);
+
+      new BiasCorrection(run).apply(sums, correction, model);
     }
   }
 
@@ -105,6 +110,7 @@ final class NormalisedSteps implements ServerStep {
     float[] values = Arrays.copyOf(parameters, 3 * size);
     System.arraycopy(mask.appliedTo(momentum), 0, values, size, size);
     values[2 * size] = square;
+    System.arraycopy(correction, 0, values, 2 * size + 1, correction.length);
     return values;
   }
 
@@ -115,6 +121,7 @@ final class NormalisedSteps implements ServerStep {
     if (!isFresh) {
       System.arraycopy(checkpoint, size, momentum, 0, size);
       square = checkpoint[2 * size];
+      System.arraycopy(checkpoint, 2 * size + 1, correction, 0, correction.length);
     }
     use(mask);
   }

@@ -88,7 +88,8 @@ public final class TableDpSgd extends DpSgd {
   public static boolean canMeasure(RunDefinition run) {
     return isOf(run.definition())
         && ImportedNetwork.isBuiltIn(run.definition())
-        && !run.dataSpec().columns().isEmpty();
+        && !run.dataSpec().columns().isEmpty()
+        && run.layout().size() > BiasCorrection.STATE;
   }
 
   /** The rounds that follow both the first step and the last mask decision. */
