@@ -21,6 +21,7 @@ import io.coppice.run.ledger.PrunerChoice;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
+import io.coppice.run.validation.Steering;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
@@ -179,18 +180,29 @@ final class RunCoordinator {
         }
       }
       case WAITING_FOR_MASK -> {
-        if (mask.getVersion() == run.maskVersionIn(state.round() + 1)) {
+        // A mask that ends the run comes in one transaction with the command to finish.
+        if (mask.getVersion() == run.maskVersionIn(state.round() + 1)
+            && !Steering.ends(run, mask)) {
           open(at);
         }
       }
       case FINISHING -> {
-        if (progress.getDigestsMissing() == 0) {
+        if (progress.getDigestsMissing() == 0 && !awaitsLastValidation()) {
           append(state.finishing(Instant.ofEpochMilli(at), aggregatesDigest()), at);
         }
       }
       case DEFINED, FINISHED -> {}
     }
     continueWithQuorum(at);
+  }
+
+  /**
+   * The last mask of a steered run helps to choose its result, so readers need it before the end.
+   */
+  private boolean awaitsLastValidation() {
+    return run.isSteered()
+        && mask != null
+        && mask.getVersion() < run.maskVersionIn(state.round() + 1);
   }
 
   /** Starts the run, or drops the round, once a quorum has waited long enough for the others. */

@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * What the last model of a run is worth on a whole test file, and what it has cost.
+ * What the model of a run is worth on a whole test file, and what it has cost.
  *
  * @param metric R² for a number, AUC for two classes, macro F1 if one class has the majority and
  *     another is rare, and otherwise accuracy
@@ -61,7 +61,7 @@ record TableScore(
           run.dataSpec().target().isPresent()
               ? new Predictions(model, test).totalRatio().orElse(Double.NaN)
               : Double.NaN,
-          last.nextRound(),
+          result.rounds(),
           model.layout().prunable().getFirst().shape().getFirst(),
           result.uploadBytes(),
           OnnxFile.size(model, CoppiceVersion.read()));

@@ -58,7 +58,13 @@ final class SiteTable {
       throws InterruptedException {
     this.directory = directory;
     RunDefinition run = view.run();
-    TrainedModel common = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());
+    TrainedModel common =
+        TrainedModels.of(
+            log,
+            run,
+            view.isChosenByValidation()
+                ? TrainedModels.best(log, view)
+                : RunModels.newest(log, run).orElseThrow());
     if (view.resultRound() != common.round()) {
       remarks.add(
           "This table uses the last round's model, because the test data have chosen the best one.");

@@ -54,7 +54,10 @@ public final class DiskSpace {
     double agents =
         participants == null ? settings.getParticipation().getExpectedAgents() : participants;
     double rounds = settings.getRounds();
-    double uploads = IntStream.rangeClosed(0, run.lastRound()).filter(run::uploadsIn).count();
+    double uploads =
+        run.isSteered()
+            ? 0
+            : IntStream.rangeClosed(0, run.lastRound()).filter(run::uploadsIn).count();
     double checkpoints = 1 + uploads + rounds / settings.getCheckpointEvery();
 
     double bytesPerParameter =

@@ -37,6 +37,18 @@ public final class RunJson {
       node.put(assessment.isWarning() ? "warning" : "note", assessment.text());
       node.putArray("diagnostics").add(assessment.diagnostic().orElseThrow().toJson());
     }
+    run.validation().width(run.lastClosedRound()).ifPresent(width -> node.put("width", width));
+    run.validation()
+        .newest()
+        .ifPresent(
+            score ->
+                node.putObject("validation")
+                    .put("round", score.round())
+                    .put("error", score.error())
+                    .put("text", run.validation().text(score)));
+    if (run.run().isSteered()) {
+      run.validation().changes().forEach(node.putArray("decisions")::add);
+    }
     run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));
     run.firstVerdict()
         .filter(MetricsSummary::isJudged)
@@ -99,7 +111,7 @@ public final class RunJson {
                     .put("effectiveRound", mask.effectiveRound())
                     .put("density", mask.density())
                     .put("activeParameters", mask.activeParameters()));
-    run.newestClosedRound().ifPresent(last -> node.set("lastRound", of(last)));
+    run.newestClosedRound().ifPresent(last -> node.set("lastRound", of(run, last)));
     TimeLeft.stallsAt(run)
         .filter(_ -> run.standing() == RunView.Standing.RUNNING)
         .ifPresent(at -> node.put("stallsAt", at.toString()));
@@ -140,9 +152,13 @@ public final class RunJson {
   }
 
   /** All figures of a closed round. */
-  public static ObjectNode of(RoundProgress round) {
+  public static ObjectNode of(RunView run, RoundProgress round) {
     ObjectNode node = JSON.createObjectNode().put("round", round.round());
     round.verdict().ifPresent(verdict -> verdict.addTo(node));
+    run.validation()
+        .after(round.round())
+        .ifPresent(score -> node.put("validationError", score.error()));
+    run.validation().width(round.round()).ifPresent(width -> node.put("width", width));
     return node.put("density", round.mask().density())
         .put("activeParameters", round.mask().activeParameters())
         .put("bytesUp", round.bytesUp())

@@ -17,6 +17,7 @@ import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
@@ -29,6 +30,7 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunFinished;
@@ -126,6 +128,7 @@ public final class RunView implements AutoCloseable {
 
   private final SlowAgents slow;
   private final Outages outages;
+  private final ValidationCurve validation;
   private CostModel cost;
   private InitialPruningProgress initialPruning;
 
@@ -177,6 +180,7 @@ public final class RunView implements AutoCloseable {
     this.cost = run.cost();
     this.slow = new SlowAgents(run);
     this.outages = new Outages(run);
+    this.validation = new ValidationCurve(run);
     this.records = new RunRecords(serdes, run, new IgnoredLog());
     this.reader = reader;
   }
@@ -324,6 +328,7 @@ public final class RunView implements AutoCloseable {
   private void take(MaskPublished mask) {
     masks.put(mask.getEffectiveRound(), MaskSize.of(run, mask));
     cost = run.cost(mask);
+    validation.take(mask);
   }
 
   private void takeMetric(Object observed, long at) {
@@ -353,6 +358,7 @@ public final class RunView implements AutoCloseable {
           versions.put(event.getAgentId(), event.getVersion());
         }
       }
+      case RoundValidated event -> validation.take(event);
       case SumSkipped event -> skipped.add(event.getRound());
       case RunArchived _ -> isArchived = true;
       default -> throw new IllegalStateException("unknown metric");
@@ -494,6 +500,33 @@ public final class RunView implements AutoCloseable {
   /** Like {@link RunState#refusal(RunAction, String)}. */
   public Optional<Fault> refusal(RunAction action, String agentId) {
     return records.state().refusal(action, agentId);
+  }
+
+  /** The scores on the rows that the partners hold out. */
+  public ValidationCurve validation() {
+    return validation;
+  }
+
+  /** The size of a model for people, such as {@code width 32} or {@code density 0.2500}. */
+  public String sizeAfter(int round, double density) {
+    return validation
+        .width(round)
+        .map(width -> "width " + width)
+        .orElse("density " + Figures.decimals(density, 4));
+  }
+
+  /** What the partners' validation says about the result, as a sentence. */
+  public Optional<String> validatedResult() {
+    return (run.isSteered() ? validation.near(resultRound()) : validation.newest())
+        .map(
+            score ->
+                "On rows that the partners held out: %s after round %d, where 0 is perfect and 1 is guessing."
+                    .formatted(validation.text(score), score.round()));
+  }
+
+  /** Whether validation chooses the result's round, so that test data do not. */
+  public boolean isChosenByValidation() {
+    return validation.bestRound(lastClosedRound()).isPresent();
   }
 
   public Outages outages() {
@@ -690,7 +723,7 @@ public final class RunView implements AutoCloseable {
    * with, if that is better. Empty if no round was evaluated.
    */
   public Optional<RoundProgress> bestRound() {
-    return bestTrainedRound().map(best -> startIfBetter(best.verdict().orElseThrow()).orElse(best));
+    return bestTrainedRound().map(best -> best.verdict().flatMap(this::startIfBetter).orElse(best));
   }
 
   private Optional<RoundProgress> startIfBetter(MetricsSummary trained) {
@@ -699,7 +732,10 @@ public final class RunView implements AutoCloseable {
         .filter(
             start ->
                 trained.isWorseThan(start)
-                    || (isSmall(mask) && !addsClasses() && start.score() > trained.score()))
+                    || (isSmall(mask)
+                        && !addsClasses()
+                        && !isChosenByValidation()
+                        && start.score() > trained.score()))
         .or(
             () ->
                 firstVerdict()
@@ -716,7 +752,7 @@ public final class RunView implements AutoCloseable {
   Optional<MetricsSummary> comparableStart() {
     return firstVerdict()
         .filter(_ -> run.firstRound() == 0 && masks.containsKey(0))
-        .filter(_ -> isSmall(masks.get(0)) || cutsAgain());
+        .filter(_ -> isSmall(masks.get(0)) || cutsAgain() || run.isSteered());
   }
 
   /** Its first model never answers them, which older test data do not show. */
@@ -751,10 +787,13 @@ public final class RunView implements AutoCloseable {
   }
 
   /**
-   * The best of the small models, unless one from before a cut is clearly better. Empty if no round
-   * was evaluated.
+   * The round that validation has chosen; it may lack a test. Otherwise the best of the small
+   * models, unless one from before a cut is clearly better. Empty if no round was evaluated.
    */
   public Optional<RoundProgress> bestTrainedRound() {
+    if (isChosenByValidation()) {
+      return validation.bestRound(lastClosedRound()).flatMap(this::round);
+    }
     Optional<RoundProgress> small = bestSmallRound();
     return best(testedRounds().stream().filter(RunView::isAsTested))
         .filter(
@@ -787,7 +826,8 @@ public final class RunView implements AutoCloseable {
 
   /** Whether a round was chosen among several by its score, which is then a little too high. */
   public boolean isChosenByScore(int round) {
-    return testedRounds().size() > 1
+    return !isChosenByValidation()
+        && testedRounds().size() > 1
         && bestRound().filter(best -> best.round() == round).isPresent();
   }
 

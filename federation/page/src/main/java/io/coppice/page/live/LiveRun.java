@@ -248,6 +248,9 @@ final class LiveRun {
     if (before >= run().firstRound()) {
       change(before).decidedAt = entry.timestamp();
     }
+    if (run().isSteered() && before > 0) {
+      change(before - 1); // the mask has the validation of its model
+    }
     if (mask.getCost() != null) {
       rounds.keySet().forEach(this::change); // the estimates of the rounds have changed
     }
@@ -380,7 +383,7 @@ final class LiveRun {
   private ObjectNode round(int number, Round round) {
     ObjectNode json =
         view.round(number)
-            .map(RunJson::of)
+            .map(closed -> RunJson.of(view, closed))
             .orElseGet(() -> JSON.createObjectNode().put("round", number));
     view.outages().changeIn(number).ifPresent(change -> json.put("change", change));
     return json.put("mask", run().maskVersionIn(number))

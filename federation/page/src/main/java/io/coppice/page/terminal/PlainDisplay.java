@@ -15,12 +15,16 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * For output to files and pipes: prints a line for each evaluated round, and when the run stops,
  * resumes or finishes early. If nothing happens for a while, it prints what the run is doing.
  */
 public final class PlainDisplay implements RunDisplay {
+
+  private static final int ROUNDS_TO_TEST = 4;
 
   private final PrintWriter out;
   private final Duration patience;
@@ -50,21 +54,45 @@ public final class PlainDisplay implements RunDisplay {
       view.outages().changeIn(++printedChanges).ifPresent(change -> say("%s", change));
     }
     for (int r = printedRound + 1; r <= view.lastClosedRound(); r++) {
-      if (!view.run().isEvaluated(r) && r != view.lastRound()) {
-        continue;
+      if (!show(view, r)) {
+        break;
       }
-      Optional<RoundProgress> round = view.round(r);
-      if (round.isPresent() && round.get().verdict().isPresent()) {
-        print(view, round.get());
-      } else if (view.newestVerdict().map(MetricsSummary::round).orElse(-1) <= r) {
-        break; // its evaluation or mask may still come
-      }
+      view.validation().changeAfter(r).ifPresent(change -> say("%s", change));
       printedRound = r;
     }
     showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
       showStatus(view);
     }
+  }
+
+  /** Prints a round if it is due. Returns false if its evaluation or mask may still come. */
+  private boolean show(RunView view, int number) {
+    Optional<RoundProgress> round = view.round(number);
+    if (!view.run().isEvaluated(number) && number != view.lastRound()) {
+      return round.isPresent() || !view.run().isSteered();
+    }
+    boolean isTested = round.flatMap(RoundProgress::verdict).isPresent();
+    if (!view.run().isSteered()) {
+      round.filter(_ -> isTested).ifPresent(tested -> print(view, tested));
+      return isTested || hasLaterTest(view, number);
+    }
+    // The next round validates the model. Whether the operator has test data only shows with time.
+    boolean isDecided = view.round(Math.min(number + 1, view.lastRound())).isPresent();
+    boolean hasNoTests =
+        view.newestVerdict().isEmpty()
+            && (view.finished().isPresent() || view.lastClosedRound() > number + ROUNDS_TO_TEST);
+    if (round.isEmpty() || !isDecided || !(isTested || hasNoTests || hasLaterTest(view, number))) {
+      return false;
+    }
+    if (isTested || view.validation().after(number).isPresent()) {
+      print(view, round.get());
+    }
+    return true;
+  }
+
+  private static boolean hasLaterTest(RunView view, int round) {
+    return view.newestVerdict().map(MetricsSummary::round).orElse(-1) > round;
   }
 
   private void say(String line, Object... values) {
@@ -99,11 +127,14 @@ public final class PlainDisplay implements RunDisplay {
   private void print(RunView view, RoundProgress round) {
     OptionalDouble left = TimeLeft.seconds(view);
     say(
-        "round %d (%d %%): %s, density %s, %s s per round%s",
+        "round %d (%d %%): %s, %s, %s s per round%s",
         round.round(),
         100 * (round.round() + 1) / (view.run().lastRound() + 1),
-        round.verdict().orElseThrow(),
-        decimals(round.mask().density(), 4),
+        Stream.concat(
+                round.verdict().map(MetricsSummary::toString).stream(),
+                view.validation().after(round.round()).map(view.validation()::text).stream())
+            .collect(Collectors.joining(", ")),
+        view.sizeAfter(round.round(), round.mask().density()),
         decimals(TimeLeft.recentSecondsPerRound(view), 2),
         left.isPresent() && left.getAsDouble() > 0
             ? ", " + clock(left.getAsDouble()) + " left"

@@ -119,11 +119,19 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     run.algorithm().remarks(run, model).forEach(card::warn);
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
+    view.validation().width(model.round()).ifPresent(width -> json.put("width", width));
+    view.validation()
+        .near(model.round())
+        .ifPresent(score -> json.put("validation", view.validation().text(score)));
+    if (assessment.level() == Assessment.Level.DOUBTFUL) {
+      json.put("failedValidation", true);
+    }
     if (assessment.level() == Assessment.Level.USELESS
+        || assessment.level() == Assessment.Level.DOUBTFUL
         || assessment.level() == Assessment.Level.OVERPRUNED
         || (assessment.isWarning() && !isBest)) {
       card.warn(assessment.diagnostic().orElseThrow());
-    } else if (verdict.isEmpty()) {
+    } else if (verdict.isEmpty() && !json.has("validation")) {
       card.warn(
           Diagnostic.warning(
               "untested-model", "This model was not evaluated on test data during its run."));

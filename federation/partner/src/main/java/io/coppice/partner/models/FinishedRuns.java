@@ -11,6 +11,7 @@ import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
@@ -88,7 +89,7 @@ final class FinishedRuns {
             .filter(
                 view ->
                     !view.isArchived()
-                        && view.bestRound().isPresent()
+                        && view.bestRound().flatMap(RoundProgress::verdict).isPresent()
                         && Assessment.of(view).level() == Assessment.Level.FINE)
             .flatMap(view -> view.run().lineage(all).stream().skip(2))
             .collect(Collectors.toSet());
@@ -164,7 +165,9 @@ final class FinishedRuns {
     int last = view.lastClosedRound();
     int best = view.resultRound();
     boolean isLastDispensable =
-        last > 0 && run.algorithm().predictsAfter(run, last - 1) && !run.newMaskAfter(last);
+        last > 0
+            && run.algorithm().predictsAfter(run, last - 1)
+            && (run.isSteered() || !run.newMaskAfter(last));
     return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
   }
 

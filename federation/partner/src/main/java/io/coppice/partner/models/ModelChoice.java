@@ -182,6 +182,9 @@ record ModelChoice(
     if (Collections.indexOfSubList(after.classes(), before.classes()) != 0) {
       return Optional.of("lacks or reorders some of the current model's classes");
     }
+    if (offered.json().path("failedValidation").asBoolean()) {
+      return Optional.of("has failed the partners' validation");
+    }
     // The link to the earlier run covers these, too, unless the owner's trust has bridged a gap.
     if (!after.columns().equals(before.columns())
         || !after.means().equals(before.means())
