@@ -72,7 +72,8 @@ final class TimingRisks {
 
   private static boolean isUsual(Feature column) {
     return !(column instanceof Feature.Number number)
-        || ((number.ramps().isPresent() || isUsual(number.mean(), number.deviation()))
+        || ((number.ramps().filter(ramps -> !ramps.linear()).isPresent()
+                || isUsual(number.mean(), number.deviation()))
             && number.encoding().stream().allMatch(TimingRisks::isUsual));
   }
 

@@ -102,8 +102,10 @@ final class PruningDefaults {
   /** Whether a run that cuts units has the size that it would get by default. */
   static boolean areIn(TrainingRun run) {
 
+    if (RunDefinition.hasDifferentialPrivacy(run)) { // earlier versions also cut for other targets
+      return NoiseDefaults.areIn(run) && TARGET_COST.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
+    }
     return run.getPrivacy() != null
-        && (!RunDefinition.hasDifferentialPrivacy(run) || NoiseDefaults.areIn(run))
         && of(run).stream()
             .anyMatch(choice -> choice.setting().equals(TARGET_COST) && choice.isIn(run));
   }
@@ -114,8 +116,8 @@ final class PruningDefaults {
       return none("a table with over " + MANY_CLASSES + " classes needs all neurons");
     }
     boolean hasNoise = RunDefinition.hasDifferentialPrivacy(run);
-    if (hasNoise && network.classes() > FEW_CLASSES) {
-      return none("with noise, over " + FEW_CLASSES + " classes need all neurons");
+    if (hasNoise && network.classes() != 2) {
+      return none("with noise, a cut is harmless only with two classes");
     }
     Choice<?> policy =
         new Choice<>(

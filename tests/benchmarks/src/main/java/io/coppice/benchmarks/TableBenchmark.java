@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.partition.Partitioners;
@@ -68,6 +69,12 @@ public final class TableBenchmark implements Callable<Integer> {
   @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Changes a setting of all runs.")
   private List<String> settings = new ArrayList<>();
 
+  @Option(
+      names = "--reports",
+      paramLabel = "DIRECTORY",
+      description = "Gets each row as TABLE-EPSILON.json.")
+  private Path reports;
+
   public static void main(String[] arguments) {
     System.exit(new CommandLine(new TableBenchmark()).execute(arguments));
   }
@@ -115,13 +122,19 @@ public final class TableBenchmark implements Callable<Integer> {
     return (int) Math.min(large, DefinitionValidator.MAX_KEEPERS);
   }
 
-  private void printRow(Path table, int partners, String epsilon) throws InterruptedException {
+  private void printRow(Path table, int partners, String epsilon)
+      throws IOException, InterruptedException {
     long start = System.nanoTime();
     List<TableScore> scores = new ArrayList<>();
     for (int seed : seeds) {
       Overrides given = given(partners, epsilon, seed);
       settings.forEach(given::set);
       scores.add(measure(table, given, seed));
+    }
+    if (reports != null) {
+      Path file =
+          Files.createDirectories(reports).resolve(table.getFileName() + "-" + epsilon + ".json");
+      new ObjectMapper().writeValue(file.toFile(), scores);
     }
     System.out.printf(
         Locale.ROOT,
@@ -145,8 +158,7 @@ public final class TableBenchmark implements Callable<Integer> {
         .set("privacy=true")
         .set("privacy.epsilon=" + epsilon)
         .set("seed=" + seed)
-        .set("agents.expected=" + partners)
-        .set("privacy.quorum=" + partners);
+        .set("agents.expected=" + partners);
   }
 
   static LocalData.Options bySite(Path table) {

@@ -2,6 +2,7 @@ package io.coppice.benchmarks;
 
 import io.coppice.common.CoppiceVersion;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
@@ -12,6 +13,7 @@ import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
@@ -31,7 +33,9 @@ record TableScore(
     int rounds,
     int width,
     long uploadBytes,
-    long fileBytes) {
+    long fileBytes,
+    String label,
+    List<String> columns) {
 
   /**
    * @param test as it was read
@@ -64,7 +68,9 @@ record TableScore(
           result.rounds(),
           model.layout().prunable().getFirst().shape().getFirst(),
           result.uploadBytes(),
-          OnnxFile.size(model, CoppiceVersion.read()));
+          OnnxFile.size(model, CoppiceVersion.read()),
+          run.dataSpec().label().orElse(""),
+          run.dataSpec().columns().stream().map(Feature::name).toList());
     }
   }
 
