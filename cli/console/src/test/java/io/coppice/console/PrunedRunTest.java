@@ -49,7 +49,17 @@ class PrunedRunTest {
     Files.write(data.resolve("test.csv"), table(400, 100));
 
     String demo =
-        CommandRun.output("demo", "--privacy", "--agents", 3, "--data", data, "--dir", directory);
+        CommandRun.output(
+            "demo",
+            "--privacy",
+            "--model",
+            "tabular",
+            "--agents",
+            3,
+            "--data",
+            data,
+            "--dir",
+            directory);
     CommandRun.output("model", "export", "--dir", directory, "--out", onnx);
 
     assertThat(demo)
@@ -72,6 +82,26 @@ class PrunedRunTest {
         assertThat(JSON.readTree(shown)).isEqualTo(savings);
       }
     }
+  }
+
+  /** Random labels can only be learnt by heart, so the validation error rises. */
+  @Test
+  void validationEndsARunThatOverfits() throws Exception {
+    List<String> rows = table(1500, 750);
+    Path data = Files.write(temporary.resolve("random.csv"), rows);
+    Path directory = temporary.resolve("log");
+
+    String demo =
+        CommandRun.output(
+            "demo", "--agents", 3, "--rounds", 200, "--data", data, "--dir", directory);
+
+    assertThat(demo)
+        .contains(
+            "the network shrank from 64 to 32",
+            "validation error has stopped falling",
+            "no better than guessing")
+        .doesNotContain(RunView.CHOSEN_BY_SCORE, "What pruning saved");
+    assertThat(CommandRun.output("audit", "verify", "--dir", directory)).contains("is verified");
   }
 
   /** Of agents and keepers. */

@@ -42,7 +42,7 @@ class FixedAnswersTest {
   private Terms.Peers peers = Terms.Listed.of(partners.known(), 3, List.of());
   private boolean allowsOpenRuns;
   private Optional<String> definition = Optional.empty();
-  private boolean allowsValidation = true;
+
   private boolean trustsRecipes = true;
   private int samples = 50;
   private Optional<List<String>> countingRuns = Optional.empty();
@@ -67,7 +67,7 @@ class FixedAnswersTest {
             allowsOpenRuns,
             Terms.Weights.VERIFIED,
             trustsRecipes,
-            allowsValidation,
+            true,
             definition,
             samples,
             Optional.of(Budget.Limit.NONE),

@@ -17,8 +17,10 @@ import io.coppice.run.relay.NoiseTerms;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -89,6 +91,7 @@ class RunConsentTest {
         "training.weight-decay=0.5",
         "privacy.range=100",
         "rounds=1000",
+        "pruning.width=128",
         "pruning.policy=prunefl",
         "pruning.target-cost=0.9",
         "encoding.bits=0"
@@ -104,6 +107,44 @@ class RunConsentTest {
         .isEqualTo(AbsenceReason.CONSENT);
     assertThat(clinic.consent().hasAgreedTo(probe)).isFalse();
     agree(probe);
+  }
+
+  @Test
+  void earlierConsentDoesNotCoverValidation() throws IOException {
+    Files.delete(clinic.home.file(PartnerHome.VALIDATION));
+    clinic.home.rememberNoise(false);
+    clinic.home.rememberTrust(true);
+    RunDefinition old = clinic.run("old", "model.network=tabular");
+    assertThat(question(old)).isEmpty();
+    assertThat(question(clinic.next("old-2", old))).isEmpty();
+    RunDefinition fresh = clinic.run("fresh");
+    assertThat(question(fresh)).containsExactly(RunConsent.Concern.VALIDATION);
+    agree(fresh);
+    assertThat(question(clinic.next("fresh-2", fresh))).isEmpty();
+  }
+
+  @Test
+  void aServiceNeedsAnOptionForValidation() {
+    RunDefinition run = clinic.run("fresh");
+    Terms terms =
+        new Terms(
+            new Terms.Listed(run.partners(), 3, List.of()),
+            false,
+            Terms.Weights.VERIFIED,
+            false,
+            Optional.empty());
+    assertThat(
+            ConsentPolicy.of(terms)
+                .decide(run, RunFacts.Start.UNCHECKED)
+                .objection()
+                .orElseThrow()
+                .sentence())
+        .contains("128 neurons", "--allow-validation");
+    assertThat(
+            ConsentPolicy.of(terms.allowingValidation(true))
+                .decide(run, RunFacts.Start.UNCHECKED)
+                .objection())
+        .isEmpty();
   }
 
   @Test

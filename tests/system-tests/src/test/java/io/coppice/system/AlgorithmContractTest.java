@@ -39,6 +39,7 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -166,6 +167,26 @@ class AlgorithmContractTest {
     assertThat(kinds("column-means")).containsExactly(Kind.values());
   }
 
+  /** Keepers verify with the same code before they unblind. */
+  @Test
+  void aForgedLearningRateIsFound() throws Exception {
+    RunDefinition run =
+        runThrough(define(RunDefinition.TABLE_ALGORITHM, Kind.OPEN, "forged")).run();
+    MemoryEvidence forged = cluster.evidence(run);
+    forged.change(
+        forged.all(Topic.MASKS).get(1),
+        MaskPublished.class,
+        mask -> {
+          mask.getFigures().stream()
+              .filter(figure -> figure.getName().equals("rate"))
+              .forEach(figure -> figure.setValue(0.001));
+          mask.setDigest(ContentDigest.of(mask));
+          return mask;
+        });
+    assertThat(forged.verify().violation().orElseThrow())
+        .hasMessageContaining("the repeated decision gives");
+  }
+
   @Test
   void exampleGivesTheMeansInAPrivateRun() throws Exception {
     cluster.startKeepers(PARTNERS, memory);
@@ -211,7 +232,13 @@ class AlgorithmContractTest {
             "data.columns=[{name: age, kind: number, mean: 45, deviation: 10},"
                 + " {name: dose, kind: number, mean: 4, deviation: 2}]");
     if (Algorithm.find(algorithm).orElseThrow().trainsNetwork()) {
-      draft.set("model.network=logistic").set("pruning.policy=none").set("rounds=3");
+      draft
+          .set(
+              algorithm.equals(RunDefinition.TABLE_ALGORITHM)
+                  ? "training.batch=240"
+                  : "model.network=logistic")
+          .set("pruning.policy=none")
+          .set("rounds=3");
     }
     return draft;
   }

@@ -33,12 +33,13 @@ final class WidthDecider implements Decider {
   private static final double LEAD_TO_GROW = 0.01;
   private static final double LEAD_TO_STAY = 0.004;
   private static final double CLEAR_PROGRESS = 0.01;
+  private static final double RISE = 0.002;
 
   private final RunDefinition run;
   private final List<ValidationSums> window = new ArrayList<>();
   private ValidationSums previous;
 
-  /** The lowest relative error before this window. */
+  /** The lowest mean error of an earlier window. Single rounds swing too much to compare them. */
   private double lowest = Double.POSITIVE_INFINITY;
 
   private int width;
@@ -86,9 +87,9 @@ final class WidthDecider implements Decider {
     window.add(sums);
     if (window.size() == WINDOW) {
       double reached =
-          window.stream().mapToDouble(ValidationSums::relativeError).min().orElseThrow();
+          window.stream().mapToDouble(ValidationSums::relativeError).average().orElseThrow();
       double progress = lowest - reached;
-      stalls += progress < 0 ? 1 : 0;
+      stalls += progress < -RISE ? 1 : 0;
       if (Double.isFinite(progress) && stalls < LAST_STALL && Steering.maySize(run, round)) {
         resize((previous.lead() + sums.lead()) / 2, progress);
       }

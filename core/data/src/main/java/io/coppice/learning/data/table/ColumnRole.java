@@ -66,7 +66,8 @@ enum ColumnRole {
 
   /** Titles that mark a categorical column, even if it has many values. */
   private static final String KIND =
-      "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r)";
+      "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r"
+          + "|material|soil|species|breed|variety)";
 
   /** These describe a row, so many different values do not make them names. */
   private static final String DESCRIPTION =

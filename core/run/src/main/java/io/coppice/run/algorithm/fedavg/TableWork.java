@@ -98,7 +98,8 @@ final class TableWork implements ClientWork {
     double seconds = ClientUpdate.secondsSince(start);
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
     double done = (double) update.steps() / training.getLocalSteps();
-    double decay = done * steering.rate() * run.weightDecay(round);
+    // It ignores the steering, so each halving of the rate doubles its pull against overfitting.
+    double decay = done * run.weightDecay(round);
     return new ClientUpdate(
         round,
         model.maskVersion(),

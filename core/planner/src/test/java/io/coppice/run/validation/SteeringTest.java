@@ -1,0 +1,150 @@
+package io.coppice.run.validation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.planner.Overrides;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
+import io.coppice.run.policy.RoundOutcome;
+import io.coppice.schemas.MaskPublished;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.function.IntToDoubleFunction;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What follows from the validation sums of three partners, also if one of them lies. */
+class SteeringTest {
+
+  private final Random random = new Random(1);
+  private final List<Steering> steerings = new ArrayList<>();
+  private ValidationCurve curve;
+
+  /** Two partners report these errors. */
+  private void steer(
+      IntToDoubleFunction error, double lead, UnaryOperator<float[]> third, String... settings) {
+    Overrides given =
+        new Overrides()
+            .set("algorithm=fedavg-table")
+            .set("rounds=50")
+            .set("data.classes=[a, b]")
+            .set("data.columns=[{name: x, kind: number}]");
+    Stream.of(settings).forEach(given::set);
+    RunDefinition run = RunDefinition.of(given.complete().build(), 0);
+    MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    Decider decider = policy.begin(run);
+    Mask mask = policy.initialMask(run, run.initialParameters());
+    MaskPublished published = new MaskPublished();
+    published.setFigures(List.of());
+    curve = new ValidationCurve(run);
+    curve.take(published);
+    steerings.clear();
+    for (int round = 0; round < 50 && !Steering.ends(run, published); round++) {
+      float[] sum =
+          ValidationSums.upload(error.applyAsDouble(round), error.applyAsDouble(round) + lead, 1);
+      float[] other = third.apply(sum.clone());
+      for (int i = 0; i < sum.length; i++) {
+        sum[i] = 2 * sum[i] + other[i];
+      }
+      PruningDecision decision =
+          decider.decide(
+              new RoundOutcome(
+                  run, run.cost(), round, mask, null, null, null, sum, Optional.empty()));
+      published.setEffectiveRound(round + 1);
+      published.setDecision(decision.changesSince(mask));
+      published.setFigures(decision.toLog());
+      mask = decision.mask();
+      curve.take(published);
+      steerings.add(Steering.of(run, published));
+      assertThat(mask.kept(1)).isEqualTo(steerings.getLast().width() * steerings.getLast().width());
+    }
+  }
+
+  private Stream<Integer> widths() {
+    return steerings.stream().map(Steering::width).distinct();
+  }
+
+  private static double falling(int round) {
+    return 1 - 0.015 * round;
+  }
+
+  @Test
+  void growsWhileNeuronsHelpUpToTheCeiling() {
+    steer(SteeringTest::falling, 0.05, same -> same, "pruning.width=16", "pruning.max-width=64");
+    assertThat(widths()).containsExactly(16, 32, 64);
+    assertThat(curve.changes().getFirst())
+        .contains("After round 8", "grew from 16 to 32", "0.050 higher");
+    assertThat(curve.bestRound(49)).contains(49);
+    assertThat(curve.bestRound(8)).as("the new neurons are untrained").contains(7);
+  }
+
+  @Test
+  void aFallingErrorAloneIsNoReasonToGrow() {
+    steer(SteeringTest::falling, 0, same -> same);
+    assertThat(widths()).containsExactly(64);
+  }
+
+  @Test
+  void shrinksOnlyIfTheHalfIsAsGood() {
+    steer(_ -> 0.5, 0.05, same -> same);
+    assertThat(widths()).containsExactly(64);
+    steer(_ -> 0.5, 0, same -> same);
+    assertThat(widths()).containsExactly(64, 32, 16);
+  }
+
+  @Test
+  void overfittingEndsTheRunAlsoWithoutPruning() {
+    steer(round -> 0.5 + 0.01 * Math.abs(round - 6), 0, same -> same, "pruning.policy=none");
+    assertThat(widths()).containsExactly(64);
+    assertThat(steerings.stream().map(Steering::rate).distinct())
+        .containsExactly(1.0, 0.5, 0.25, 0.125, 0.0);
+    assertThat(curve.bestRound(steerings.size() - 1)).contains(5);
+  }
+
+  @Test
+  void aSmallPartnerLeavesAFixedSchedule() {
+    steer(round -> 0.01 * round, 0, _ -> ValidationSums.abstention(random));
+    assertThat(steerings)
+        .hasSize(50)
+        .containsOnly(new Steering(64, 1, Steering.Validity.TOO_FEW, Optional.empty()));
+    assertThat(curve.changes()).singleElement().asString().contains("too few people");
+    assertThat(curve.bestRound(49)).isEmpty();
+  }
+
+  /** Neither the size of the sum nor its last digits may show the only large partner's error. */
+  @Test
+  void anAbstentionHidesEveryDigitOfAScore() {
+    float score = ValidationSums.upload(0.123456, 0, 1)[1];
+    assertThat(
+            Stream.generate(
+                    () -> ((double) ValidationSums.abstention(random)[1] + score) % 16 * 1024)
+                .limit(400_000)
+                .distinct())
+        .hasSize(16 * 1024)
+        .allMatch(steps -> steps % 1 == 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(floats = {-5, 1e6f, Float.NaN})
+  void anImpossibleErrorDecidesNothing(float lie) {
+    steer(SteeringTest::falling, 0.05, _ -> new float[] {1, lie, 0, 1, 0});
+    assertThat(steerings)
+        .hasSize(50)
+        .containsOnly(new Steering(64, 1, Steering.Validity.IMPOSSIBLE, Optional.empty()));
+  }
+
+  @Test
+  void aPlausibleLieCannotExceedWhatOwnersAgreedTo() {
+    steer(
+        SteeringTest::falling, 0, own -> new float[] {1, own[1], 9, 1, 0}, "pruning.max-width=32");
+    assertThat(steerings).allMatch(steering -> steering.width() == 32 && steering.rate() == 1);
+  }
+}
