@@ -391,7 +391,8 @@ public final class ConsentPolicy {
       throws InterruptedException {
     try {
       return VerifiedStatistics.preprocessing(log, statistics).stream()
-          .flatMap(derived -> Stream.of(derived, derived.withoutRamps()))
+          .flatMap(
+              derived -> Stream.of(derived, derived.withoutRamps(), derived.withLinearInputs()))
           .map(PreprocessingConsent::essence)
           .anyMatch(PreprocessingConsent.essence(run.dataSpec())::equals);
     } catch (UserError | DataFormatException e) {

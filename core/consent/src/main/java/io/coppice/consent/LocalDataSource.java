@@ -13,6 +13,7 @@ import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.data.table.TableSamples;
+import io.coppice.learning.data.table.ValidationSplit;
 import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
@@ -290,7 +291,16 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private AgentData.Split split(RunDefinition run, Dataset data) {
-    BitSet heldOut = SplitStore.ruleFor(run, home, data).heldOut(data);
+    ValidationSplit rule = SplitStore.ruleFor(run, home, data);
+    if (!rule.recognises(data)) {
+      tell(
+          run,
+          Diagnostic.warning(
+              "held-out-rows-lost",
+              "Your table has lost one of the columns in %s, so its held-out rows cannot be recognised, and nothing is validated. Delete that file before you begin a new series.",
+              home.file(SplitStore.FILE)));
+    }
+    BitSet heldOut = rule.heldOut(data);
     Dataset usable = usable(data);
     return new AgentData.Split(
         heldOut,
@@ -318,8 +328,11 @@ public final class LocalDataSource implements PartnerData {
       tell(
           run,
           Diagnostic.info(
-              "You have too few people to set %d aside for validation, so the run keeps a fixed schedule.",
-              MIN));
+              "Fewer than %d of your people can validate the model, so the run keeps a fixed schedule.%s",
+              MIN,
+              chosen.size() < fitted.size()
+                  ? " Some held-out rows have changed, and others are held back with them."
+                  : ""));
     }
     return chosen;
   }

@@ -34,12 +34,13 @@ final class SplitStore {
     Optional<ValidationSplit> stored = read(home);
     ValidationSplit rule = stored.orElseGet(() -> ValidationSplit.of(secret(home), table));
     if (!run.hasDifferentialPrivacy()) {
-      rule = rule.fittedTo(table);
+      // A stored rule may have held rows out by their hash, so it keeps to that.
+      rule = rule.fittedTo(table, stored.isEmpty());
     }
     if (!stored.equals(Optional.of(rule))) {
       home.write(FILE, JSON.valueToTree(rule) + "\n");
     }
-    return rule;
+    return run.hasDifferentialPrivacy() ? rule.withUsualShare() : rule;
   }
 
   /** It follows from the partner's key, so a lost file leaves most rows where they were. */

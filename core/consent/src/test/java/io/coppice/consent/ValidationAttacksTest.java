@@ -9,6 +9,7 @@ import io.coppice.run.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -90,26 +91,34 @@ class ValidationAttacksTest {
   }
 
   @Test
-  void fewerThanFiveHeldOutPeopleShowNoLabelAndNoValue() throws IOException {
-    // Four people are ill, and the table is large enough to hold them out.
-    Set<String> ill =
+  void fourHeldOutPeopleDoNotShowTheirLabel() throws IOException {
+    Set<String> otherIll =
         heldOut(prepare(IntStream.range(0, 3000))).stream()
             .filter(name -> Integer.parseInt(name.substring(1)) % 3 == 0)
             .skip(4)
             .collect(Collectors.toSet());
-    Dataset rows =
-        prepare(IntStream.range(0, 3000).filter(i -> !ill.contains("P" + i)))
-            .holdOut()
-            .orElseThrow();
-    assertThat(rows.classNames()).containsExactly("well");
-    float[] inputs = new float[rows.sampleSize()];
-    int[][] alike =
-        rows.groupedBy(
+    assertThat(prepare(IntStream.range(0, 3000).filter(i -> !otherIll.contains("P" + i))).holdOut())
+        .isEmpty();
+  }
+
+  /** Only three of these people share each value in the file. */
+  @Test
+  void fivePeopleShareEachHeldOutValue() throws IOException {
+    AgentData data = prepare(IntStream.range(0, 303));
+    List<String> trained = inputs(data.train());
+    assertThat(inputs(data.holdOut().orElseThrow()))
+        .allMatch(row -> Collections.frequency(trained, row) >= 5);
+  }
+
+  private static List<String> inputs(Dataset data) {
+    float[] row = new float[data.sampleSize()];
+    return IntStream.range(0, data.size())
+        .mapToObj(
             i -> {
-              rows.copySample(i, inputs, 0);
-              return Arrays.hashCode(inputs);
-            });
-    assertThat(List.of(alike)).hasSizeGreaterThan(5).allMatch(group -> group.length >= 5);
+              data.copySample(i, row, 0);
+              return Arrays.toString(row);
+            })
+        .toList();
   }
 
   @Test
@@ -123,7 +132,7 @@ class ValidationAttacksTest {
 
   @Test
   void threeHundredPeopleAreEnough() throws IOException {
-    assertThat(heldOut(prepare(IntStream.range(0, 300)))).hasSizeBetween(56, 70);
+    assertThat(heldOut(prepare(IntStream.range(0, 300)))).hasSizeBetween(56, 100);
   }
 
   @Test

@@ -19,7 +19,9 @@ import io.coppice.learning.data.Moments;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.fedavg.TableFedAvg;
+import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.WidthPolicy;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.validation.Steering;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.TrainingRun;
@@ -44,6 +46,17 @@ final class TableDefaults {
       draft.choose(
           ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
     }
+    if (draft.isSteered() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
+      draft.propose(draft.data().withLinearInputs());
+    }
+  }
+
+  /**
+   * Large steps overfit sooner, so the decay falls more slowly with the classes than {@link
+   * WeightDecay#ofClasses}.
+   */
+  static double decayOfClasses(int classes) {
+    return 2.0 / Math.max(2, classes);
   }
 
   private static boolean suit(RunDraft draft) {
@@ -79,9 +92,7 @@ final class TableDefaults {
   static void continuing(RunDraft draft, int outputs) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
     TrainingRun earlier = previous.latest().definition();
-    int reached =
-        previous.mask().kept(0)
-            / previous.source().layout().prunable().getFirst().shape().getLast();
+    int reached = ContinuedModel.width(previous.mask());
     int ceiling = draft.get(MAX_WIDTH).orElse(earlier.getPruning().getMaxWidth());
     draft.choose(WIDTH, Math.min(reached, ceiling), "that of the earlier model");
     int before = earlier.getArchitecture().getClasses();
@@ -94,9 +105,7 @@ final class TableDefaults {
       TrainingDefaults.chooseSteps(draft, TrainingDefaults.batch(ofAgent), ofAgent, 1, why);
       draft.choose(ROUNDS, Math.max(earlier.getRounds(), Steering.MAX_ROUNDS), why);
       double decay =
-          earlier.getTraining().getWeightDecay()
-              * WeightDecay.ofClasses(outputs)
-              / WeightDecay.ofClasses(before);
+          earlier.getTraining().getWeightDecay() * decayOfClasses(outputs) / decayOfClasses(before);
       draft.choose(WEIGHT_DECAY, Moments.rounded(decay, 2), why);
     }
   }

@@ -113,6 +113,12 @@ public final class TrainingDefaults {
         samples < SMALL ? SHORT_RUN : USUAL_RUN,
         !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
     draft.choose(INITIAL_PRUNING, false, "the network is small");
+    if (draft.isSteered() && samples < SMALL) {
+      draft.choose(
+          Settings.WIDTH,
+          Math.min(32, draft.get(Settings.MAX_WIDTH).orElse(32)),
+          "the sums of a wider network show more of a small table");
+    }
     if (draft.hasDifferentialPrivacy()) {
       return; // its algorithm fixes the steps
     }
@@ -127,7 +133,9 @@ public final class TrainingDefaults {
     if (areRows(data) && !DataDefaults.hasOtherNetwork(draft.given())) {
       double decay =
           Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
-              * WeightDecay.ofClasses(data.classes());
+              * (draft.isSteered()
+                  ? TableDefaults.decayOfClasses(data.classes())
+                  : WeightDecay.ofClasses(data.classes()));
       draft.choose(
           WEIGHT_DECAY, Moments.rounded(decay, 2), String.format("%,d rows in all", samples));
     }

@@ -92,12 +92,15 @@ public record AgentData(
     }
     Dataset chosen = privately.apply(rows.training(fitted));
     checkPeople.accept(RareValueSuppression.people(chosen));
+    Dataset training = RareValueSuppression.protect(chosen);
     return with(
         run,
-        RareValueSuppression.protect(chosen),
+        training,
         Optional.of(rows.privately().apply(rows.validation(fitted)))
             .filter(AgentData::mayValidate)
-            .map(RareValueSuppression::protect));
+            .map(own -> RareValueSuppression.protectHeldOut(own, training))
+            // One class alone would reward a model that always answers it.
+            .filter(own -> own.classNames().size() > 1 || training.classNames().size() == 1));
   }
 
   /** Whether fitted held-out rows have enough people for a public sum without noise. */
@@ -112,7 +115,7 @@ public record AgentData(
     return split.orElseGet(
         () -> {
           ValidationSplit rule = ValidationSplit.of(0, train);
-          ValidationSplit fitted = run.hasDifferentialPrivacy() ? rule : rule.fittedTo(train);
+          ValidationSplit fitted = run.hasDifferentialPrivacy() ? rule : rule.fittedTo(train, true);
           return new Split(fitted.heldOut(train), UnaryOperator.identity());
         });
   }

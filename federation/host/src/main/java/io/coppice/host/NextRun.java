@@ -234,7 +234,9 @@ final class NextRun {
     run.setModel(
         ContinuedModel.toLog(earlier, link, run.getArchitecture().getClasses(), _ -> weights));
     RunDefinition next = RunDefinition.of(run, 0);
+    // Errors are means over the partners, and depend on the classes.
     if (next.holdsOut()
+        && next.partners().equals(earlier.partners())
         && next.isSteered() == earlier.isSteered()
         && next.layout().equals(earlier.layout())) {
       validated.ifPresent(score -> run.setEarlierError(score.absoluteError()));

@@ -205,7 +205,11 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     if (!joining && refusal == null && mayReturn()) {
       join();
     }
-    if (due != null && refusal == null && fold.hasModel() && fold.nextRound() == due.getRound()) {
+    if (due != null
+        && refusal == null
+        && fold.hasModel()
+        && fold.nextRound() == due.getRound()
+        && fold.maskVersion() == run.maskVersionIn(due.getRound())) {
       try (RunContext _ = RunContext.of(run.id(), due.getRound())) {
         answer(due);
       }

@@ -160,6 +160,7 @@ public final class TerminalApprover implements Approver {
       out.print(
           """
             * For a table, statistics such as the count of each category, encrypted in the same way.
+            * Likewise the model's mean errors, also on a part of your rows that is held out for validation.
             * The operator can learn the columns, classes and categories that are shown above.
           """);
     }
@@ -210,7 +211,8 @@ public final class TerminalApprover implements Approver {
           "Comparing its sums with earlier ones shows what the data of %s add.%n", names(changed));
     }
     if (!set.differences().isEmpty()) {
-      out.println("Without differential privacy, that may show most of their rows.");
+      out.println(
+          "Without differential privacy, that may show most of their rows, and their validation error.");
     }
     set.keys().ifPresent(this::explain);
     if (!set.returning().isEmpty()) {

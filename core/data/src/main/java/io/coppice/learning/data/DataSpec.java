@@ -245,6 +245,11 @@ public record DataSpec(
                 : n.ramps());
   }
 
+  /** The same, but to predict a number, each column with ramps also gets its linear input. */
+  public DataSpec withLinearInputs() {
+    return withRamps(n -> n.ramps().map(ramps -> ramps.withLinear(target.isPresent())));
+  }
+
   private DataSpec withRamps(Function<Feature.Number, Optional<PiecewiseLinearEncoding>> ramps) {
     List<Feature> changed =
         columns.stream()

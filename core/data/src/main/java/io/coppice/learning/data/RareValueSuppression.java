@@ -91,6 +91,18 @@ public final class RareValueSuppression {
         : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");
   }
 
+  /**
+   * The same rules for held-out samples. Five of them share each class, and reach each extreme
+   * target. Their inputs become values that five people share in training: among a hundred rows
+   * most values are rare, and hiding those made the error of a good model several times too high.
+   *
+   * @param training other rows of the same fitted data, from {@link #protect}
+   */
+  public static Dataset protectHeldOut(Dataset heldOut, Dataset training) {
+    Dataset own = protect(heldOut);
+    return own.with(training.samples(), own.labels());
+  }
+
   /** Leaves nobody more samples than five people have. */
   public static Dataset withoutDominantPeople(Dataset data) {
     int[][] people = data.records();

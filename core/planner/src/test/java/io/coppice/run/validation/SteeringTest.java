@@ -3,13 +3,19 @@ package io.coppice.run.validation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.planner.Facts;
+import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.PolicyFigure;
+import io.coppice.schemas.Signatures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -38,12 +44,20 @@ class SteeringTest {
             .set("data.classes=[a, b]")
             .set("data.columns=[{name: x, kind: number}]");
     Stream.of(settings).forEach(given::set);
-    RunDefinition run = RunDefinition.of(given.complete().build(), 0);
+    RunDefinition run =
+        RunDefinition.of(
+            RunPlanner.plan(
+                    given,
+                    Facts.of(Purpose.OPERATOR)
+                        .with(LocalPartners.of(3, _ -> Signatures.newKeyPair())))
+                .definition(),
+            0);
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     Decider decider = policy.begin(run);
     Mask mask = policy.initialMask(run, run.initialParameters());
     MaskPublished published = new MaskPublished();
-    published.setFigures(List.of());
+    published.setFigures(List.of(new PolicyFigure("rate", 0.0))); // a forgery, which must not count
+
     curve = new ValidationCurve(run);
     curve.take(published);
     steerings.clear();
@@ -59,6 +73,7 @@ class SteeringTest {
               new RoundOutcome(
                   run, run.cost(), round, mask, null, null, null, sum, Optional.empty()));
       published.setEffectiveRound(round + 1);
+      published.setVersion(round + 1);
       published.setDecision(decision.changesSince(mask));
       published.setFigures(decision.toLog());
       mask = decision.mask();
@@ -139,6 +154,12 @@ class SteeringTest {
     assertThat(steerings)
         .hasSize(50)
         .containsOnly(new Steering(64, 1, Steering.Validity.IMPOSSIBLE, Optional.empty()));
+  }
+
+  @Test
+  void inventedAgentsCannotDiluteTheError() {
+    steer(SteeringTest::falling, 0, own -> new float[] {1e6f, own[1], own[2], 1, 0});
+    assertThat(curve.has(Steering.Validity.IMPOSSIBLE)).isTrue();
   }
 
   @Test

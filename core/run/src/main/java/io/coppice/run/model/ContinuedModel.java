@@ -3,6 +3,7 @@ package io.coppice.run.model;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
+import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
@@ -107,11 +108,22 @@ public final class ContinuedModel {
           earlier.isSteered(),
           "its model may have trained on the rows that %s validates with",
           run.getAlgorithm());
+      // Otherwise most neurons could be fresh ones, whose first sums reveal the most.
+      int reached = width(trained.mask());
+      checkArgument(
+          run.getPruning().getWidth() <= reached,
+          "pruning.width is above the %d that it has reached",
+          reached);
       return Growth.withAllUnits(parameters, network.get(), run.getSeed());
     }
     return run.getPruning().getPolicy().equals(UnitPruning.NAME)
         ? Growth.withUnits(parameters, network.get(), run.getSeed())
         : parameters;
+  }
+
+  /** The neurons in each hidden layer that a mask of a steered run leaves. */
+  public static int width(Mask mask) {
+    return mask.kept(0) / mask.layout().prunable().getFirst().shape().getLast();
   }
 
   /** Throws an IllegalArgumentException unless every output keeps its class. */

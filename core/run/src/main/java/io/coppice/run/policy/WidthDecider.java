@@ -60,7 +60,11 @@ final class WidthDecider implements Decider {
   @Override
   public PruningDecision decide(RoundOutcome round) {
     int before = width;
-    Optional<ValidationSums> sums = ValidationSums.of(round.upload());
+    Optional<ValidationSums> sums =
+        ValidationSums.of(round.upload())
+            .filter(
+                found ->
+                    !run.isPrivate() || found.agents() <= run.definition().getTrustedKeys().size());
     // Round 0 measures the initial model. In a series, large steps first make that worse.
     if (sums.isPresent()
         && round.round() > 0

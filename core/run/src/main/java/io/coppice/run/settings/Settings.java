@@ -530,7 +530,7 @@ public final class Settings {
           Setting.optional(
                   "pruning.width",
                   WIDTHS,
-                  "64; in a series, that of the earlier model",
+                  "64; 32 below 1,000 rows; in a series, that of the earlier model",
                   "Neurons per layer that the network of a table starts with")
               .otherwise(
                   run ->

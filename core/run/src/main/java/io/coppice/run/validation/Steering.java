@@ -49,7 +49,9 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
   /** Reads a mask. Whatever it claims, width and rate stay within the definition's limits. */
   public static Steering of(RunDefinition run, MaskPublished mask) {
     Map<String, Double> figures = new HashMap<>();
+    // No decision stands behind the first mask, so nobody has verified its figures.
     mask.getFigures().stream()
+        .filter(_ -> mask.getVersion() > 0)
         .filter(figure -> Double.isFinite(figure.getValue()))
         .forEach(figure -> figures.put(figure.getName(), figure.getValue()));
     PruningPolicy limits = run.definition().getPruning();

@@ -47,7 +47,7 @@ public final class ValidationCurve {
       int round = mask.getEffectiveRound() - 1;
       Steering steering = Steering.of(run, mask);
       steerings.put(round, steering);
-      steering.sums().ifPresent(sums -> add(ValidationScore.of(round - 1, sums)));
+      steering.sums().ifPresent(sums -> add(ValidationScore.of(run, round - 1, sums)));
     }
   }
 

@@ -1,14 +1,15 @@
 package io.coppice.run.validation;
 
 import io.coppice.run.AgentData;
+import io.coppice.run.RunDefinition;
 
 /**
  * How a model does on the rows that the partners hold out.
  *
  * @param round the model's; -1 for the initial one
  * @param error 0 is perfect, and 1 is guessing
- * @param standardError of the noise; without noise, a cautious estimate for the fewest people that
- *     a sum may have
+ * @param standardError of the noise; without noise, a cautious estimate, because no sum counts the
+ *     people
  * @param guessError the unit of both; it depends on the held-out labels
  */
 public record ValidationScore(int round, double error, double standardError, double guessError) {
@@ -16,10 +17,12 @@ public record ValidationScore(int round, double error, double standardError, dou
   /** Smaller differences are of no interest, however certain they are. */
   private static final double TOLERANCE = 0.03;
 
-  static ValidationScore of(int round, ValidationSums sums) {
+  static ValidationScore of(RunDefinition run, int round, ValidationSums sums) {
+    // By default, a round takes each row at most twice, and a tenth of them is held out.
+    int each = Math.clamp(run.samplesPerRound() / 20, AgentData.MIN_VALIDATED, 250);
     // Most people have almost no error, and a few a large one. So the variance is about twice the
     // mean.
-    double people = (double) AgentData.MIN_VALIDATED * sums.agents();
+    double people = (double) each * sums.agents();
     return new ValidationScore(
         round,
         sums.relativeError(),

@@ -37,6 +37,8 @@ public record Assessment(Level level, String text) {
     UNTESTED,
     /** The run's first model stays its best, though the last is worse only by chance. */
     NO_GAIN,
+    /** The earlier run was validated, but this one's result was not. */
+    UNVALIDATED,
     /** Sums were skipped. The tests, if any, show no harm. */
     SKIPPED,
     /** The pruned model is clearly worse than a larger one was, or misses a class. */
@@ -95,6 +97,21 @@ public record Assessment(Level level, String text) {
                   + ADVICE));
     }
     int round = run.bestTrainedRound().map(RoundProgress::round).orElse(run.lastClosedRound());
+    boolean wasValidated =
+        curve.newest().isPresent() || run.run().definition().getEarlierError() != null;
+    if (run.run().isSteered() && curve.near(round).isEmpty() && wasValidated) {
+      // Abstaining at the end must not undo the bad scores before.
+      return curve
+          .newest()
+          .flatMap(score -> regression(run, score))
+          .or(
+              () ->
+                  Optional.of(
+                          new Assessment(
+                              Level.UNVALIDATED,
+                              "The partners have not validated this model, unlike earlier ones, so wrong labels could go unnoticed."))
+                      .filter(_ -> !isTested));
+    }
     return (run.run().isSteered() ? curve.near(round) : curve.newest())
         .map(
             score ->
@@ -286,7 +303,7 @@ public record Assessment(Level level, String text) {
 
   /** Whether somebody should look for a cause. */
   public boolean isWarning() {
-    return level.compareTo(Level.SKIPPED) >= 0;
+    return level.compareTo(Level.UNVALIDATED) >= 0;
   }
 
   /** The text, if there is any, with the level as the code of a warning. */

@@ -79,6 +79,11 @@ public record RunStatus(
 
   private static String training(RunView run) {
     int round = run.newestRound().orElseThrow().getRound();
+    if (run.run().isSteered()
+        && run.lastClosedRound() == run.lastRound()
+        && run.round(run.lastRound()).isEmpty()) {
+      return "waits for the pruning service to read its last validation";
+    }
     if (run.isUnblinding()) {
       return "waits for its keepers to unblind round " + round;
     }

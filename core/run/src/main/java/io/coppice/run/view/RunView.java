@@ -792,7 +792,13 @@ public final class RunView implements AutoCloseable {
    */
   public Optional<RoundProgress> bestTrainedRound() {
     if (isChosenByValidation()) {
-      return validation.bestRound(lastClosedRound()).flatMap(this::round);
+      // Without test data, nobody has checked what the last round did.
+      return validation
+          .bestRound(lastClosedRound())
+          .map(
+              best ->
+                  newestVerdict().isPresent() ? best : validation.near(best).orElseThrow().round())
+          .flatMap(this::round);
     }
     Optional<RoundProgress> small = bestSmallRound();
     return best(testedRounds().stream().filter(RunView::isAsTested))

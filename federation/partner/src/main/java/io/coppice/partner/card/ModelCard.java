@@ -122,7 +122,11 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     view.validation().width(model.round()).ifPresent(width -> json.put("width", width));
     view.validation()
         .near(model.round())
-        .ifPresent(score -> json.put("validation", view.validation().text(score)));
+        .filter(score -> score.round() == model.round() || verdict.isPresent())
+        .ifPresent(
+            score ->
+                json.put(
+                    "validation", view.validation().text(score) + " after round " + score.round()));
     if (assessment.level() == Assessment.Level.DOUBTFUL) {
       json.put("failedValidation", true);
     }

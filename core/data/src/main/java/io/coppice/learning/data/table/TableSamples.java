@@ -64,7 +64,7 @@ public record TableSamples(
     Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
     // No mapping may turn a person into a new one.
     List<Column> values = values();
-    List<String> titles = valueTitles();
+    List<String> titles = values.stream().map(Column::title).toList();
     SampleGroups people =
         new NamedPeople(
             rows,
@@ -118,9 +118,13 @@ public record TableSamples(
         .toList();
   }
 
-  /** The titles of the columns whose cells tell rows without a name apart. */
-  List<String> valueTitles() {
-    return values().stream().map(Column::title).toList();
+  /** The titles of the columns that describe a row, without its label. */
+  List<String> featureTitles() {
+    Optional<String> label = classes.column().map(Column::title);
+    return values().stream()
+        .map(Column::title)
+        .filter(title -> !label.equals(Optional.of(title)))
+        .toList();
   }
 
   /** The row that has a sample's label. */

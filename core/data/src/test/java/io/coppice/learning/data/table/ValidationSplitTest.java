@@ -38,7 +38,7 @@ class ValidationSplitTest {
   @Test
   void allRowsOfAMachineStayTogether() throws IOException {
     Dataset table = table("machine,load,label", 3000, i -> "M" + i / 3 + "," + cells(i));
-    BitSet heldOut = ValidationSplit.of(1, table).fittedTo(table).heldOut(table);
+    BitSet heldOut = ValidationSplit.of(1, table).fittedTo(table, true).heldOut(table);
     assertThat(heldOut.stream())
         .hasSizeBetween(200, 400)
         .allMatch(i -> heldOut.get(i / 3 * 3, i / 3 * 3 + 3).cardinality() == 3);
@@ -47,18 +47,40 @@ class ValidationSplitTest {
   @Test
   void aFurtherColumnMovesNoRow() throws IOException {
     Dataset first = table("load,label", 1000, ValidationSplitTest::cells);
-    ValidationSplit rule = ValidationSplit.of(1, first).fittedTo(first);
+    ValidationSplit rule = ValidationSplit.of(1, first).fittedTo(first, true);
     assertThat(rule.heldOut(table("speed,load,label", 1000, i -> i % 7 + "," + cells(i))))
         .isEqualTo(rule.heldOut(first));
   }
 
   @Test
-  void theLatestRowsAreHeldOutButNewOnesStillTrain() throws IOException {
+  void theLatestRowsAreHeldOutAndATenthOfNewOnes() throws IOException {
     Dataset first = table("date,load,label", 1000, i -> day(i) + cells(i));
-    ValidationSplit rule = ValidationSplit.of(1, first).fittedTo(first);
-    assertThat(rule.heldOut(first).stream()).hasSize(100).allMatch(i -> i >= 900);
+    ValidationSplit rule = ValidationSplit.of(1, first).fittedTo(first, true);
+    assertThat(rule.heldOut(first).stream()).hasSize(110).allMatch(i -> i >= 890);
     Dataset grown = table("date,load,label", 1500, i -> day(i) + cells(i));
-    assertThat(rule.fittedTo(grown).heldOut(grown)).isEqualTo(rule.heldOut(first));
+    BitSet later = rule.fittedTo(grown, true).heldOut(grown);
+    assertThat(later.get(0, 1000)).isEqualTo(rule.heldOut(first));
+    assertThat(later.get(1000, 1500).cardinality()).isBetween(20, 100);
+  }
+
+  @Test
+  void fivePeopleOfARareClassAreHeldOut() throws IOException {
+    Dataset table = table("load,label", 600, i -> i + ".5," + (i < 25 ? "ill" : "well"));
+    assertThat(
+            ValidationSplit.of(2, table)
+                .fittedTo(table, true)
+                .heldOut(table)
+                .get(0, 25)
+                .cardinality())
+        .isGreaterThanOrEqualTo(5);
+  }
+
+  @Test
+  void rowsThatCannotBeRecognisedDoNotValidate() throws IOException {
+    ValidationSplit rule =
+        ValidationSplit.of(1, table("speed,load,label", 1000, i -> i % 7 + "," + cells(i)));
+    assertThat(rule.heldOut(table("load,label", 1000, ValidationSplitTest::cells)).stream())
+        .isEmpty();
   }
 
   @Test
@@ -67,7 +89,7 @@ class ValidationSplitTest {
         table("date,load,label", 1000, i -> day(i) + (i < 900 ? cells(i) : i + ".25,new"));
     assertThat(
             ValidationSplit.of(1, table)
-                .fittedTo(table)
+                .fittedTo(table, true)
                 .heldOut(table)
                 .get(900, 1000)
                 .cardinality())
