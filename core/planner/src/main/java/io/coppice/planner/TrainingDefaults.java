@@ -6,9 +6,11 @@ import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
+import static io.coppice.run.settings.Settings.MAX_WIDTH;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
+import static io.coppice.run.settings.Settings.WIDTH;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
@@ -115,8 +117,8 @@ public final class TrainingDefaults {
     draft.choose(INITIAL_PRUNING, false, "the network is small");
     if (draft.isSteered() && samples < SMALL) {
       draft.choose(
-          Settings.WIDTH,
-          Math.min(32, draft.get(Settings.MAX_WIDTH).orElse(32)),
+          WIDTH,
+          Math.min(32, draft.get(MAX_WIDTH).orElse(32)),
           "the sums of a wider network show more of a small table");
     }
     if (draft.hasDifferentialPrivacy()) {
