@@ -6,9 +6,11 @@ import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
+import static io.coppice.run.settings.Settings.MAX_WIDTH;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
+import static io.coppice.run.settings.Settings.WIDTH;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
@@ -113,6 +115,12 @@ public final class TrainingDefaults {
         samples < SMALL ? SHORT_RUN : USUAL_RUN,
         !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
     draft.choose(INITIAL_PRUNING, false, "the network is small");
+    if (draft.isSteered() && samples < SMALL) {
+      draft.choose(
+          WIDTH,
+          Math.min(32, draft.get(MAX_WIDTH).orElse(32)),
+          "the sums of a wider network show more of a small table");
+    }
     if (draft.hasDifferentialPrivacy()) {
       return; // its algorithm fixes the steps
     }
@@ -127,7 +135,9 @@ public final class TrainingDefaults {
     if (areRows(data) && !DataDefaults.hasOtherNetwork(draft.given())) {
       double decay =
           Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
-              * WeightDecay.ofClasses(data.classes());
+              * (draft.isSteered()
+                  ? TableDefaults.decayOfClasses(data.classes())
+                  : WeightDecay.ofClasses(data.classes()));
       draft.choose(
           WEIGHT_DECAY, Moments.rounded(decay, 2), String.format("%,d rows in all", samples));
     }

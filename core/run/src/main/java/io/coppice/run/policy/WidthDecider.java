@@ -33,12 +33,13 @@ final class WidthDecider implements Decider {
   private static final double LEAD_TO_GROW = 0.01;
   private static final double LEAD_TO_STAY = 0.004;
   private static final double CLEAR_PROGRESS = 0.01;
+  private static final double RISE = 0.002;
 
   private final RunDefinition run;
   private final List<ValidationSums> window = new ArrayList<>();
   private ValidationSums previous;
 
-  /** The lowest relative error before this window. */
+  /** The lowest mean error of an earlier window. Single rounds swing too much to compare them. */
   private double lowest = Double.POSITIVE_INFINITY;
 
   private int width;
@@ -59,7 +60,11 @@ final class WidthDecider implements Decider {
   @Override
   public PruningDecision decide(RoundOutcome round) {
     int before = width;
-    Optional<ValidationSums> sums = ValidationSums.of(round.upload());
+    Optional<ValidationSums> sums =
+        ValidationSums.of(round.upload())
+            .filter(
+                found ->
+                    !run.isPrivate() || found.agents() <= run.definition().getTrustedKeys().size());
     // Round 0 measures the initial model. In a series, large steps first make that worse.
     if (sums.isPresent()
         && round.round() > 0
@@ -86,9 +91,9 @@ final class WidthDecider implements Decider {
     window.add(sums);
     if (window.size() == WINDOW) {
       double reached =
-          window.stream().mapToDouble(ValidationSums::relativeError).min().orElseThrow();
+          window.stream().mapToDouble(ValidationSums::relativeError).average().orElseThrow();
       double progress = lowest - reached;
-      stalls += progress < 0 ? 1 : 0;
+      stalls += progress < -RISE ? 1 : 0;
       if (Double.isFinite(progress) && stalls < LAST_STALL && Steering.maySize(run, round)) {
         resize((previous.lead() + sums.lead()) / 2, progress);
       }
