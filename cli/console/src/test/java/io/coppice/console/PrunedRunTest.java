@@ -45,15 +45,15 @@ class PrunedRunTest {
     Path directory = temporary.resolve("log");
     Path onnx = temporary.resolve("model.onnx");
     // The surer the model gets, the higher is its loss on the wrong test labels.
-    Files.write(data.resolve("train.csv"), table(1200, 0));
-    Files.write(data.resolve("test.csv"), table(400, 100));
+    Files.write(data.resolve("train.csv"), table(1200, 1));
+    Files.write(data.resolve("test.csv"), table(100, 4));
 
     String demo =
         CommandRun.output("demo", "--privacy", "--agents", 3, "--data", data, "--dir", directory);
     CommandRun.output("model", "export", "--dir", directory, "--out", onnx);
 
     assertThat(demo)
-        .contains("no better accuracy than 0.7500", RunView.CHOSEN_BY_SCORE, "What pruning saved");
+        .contains("no better AUC than 0.7500", RunView.CHOSEN_BY_SCORE, "What pruning saved");
     assertThat(Path.of(onnx + ".card.html"))
         .content()
         .contains("What pruning saved", RunView.CHOSEN_BY_SCORE);
@@ -87,17 +87,22 @@ class PrunedRunTest {
         .sum();
   }
 
-  /** Twelve columns that together separate two classes widely. The first labels are wrong. */
-  private static List<String> table(int rows, int wrong) {
+  /**
+   * Twelve columns that together separate two classes widely. A row's fourth copy has the wrong
+   * label, so every good model has the same AUC.
+   */
+  private static List<String> table(int rows, int copies) {
     Random random = new Random(rows);
     List<String> lines = new ArrayList<>(List.of("a,b,c,d,e,f,g,h,i,j,k,l,label"));
     for (int row = 0; row < rows; row++) {
       int side = row % 2;
-      String label = (side == 0) == (row < wrong) ? "ill" : "well";
-      lines.add(
+      String cells =
           Stream.generate(() -> String.valueOf((float) random.nextGaussian(3 * side, 1)))
               .limit(12)
-              .collect(Collectors.joining(",", "", "," + label)));
+              .collect(Collectors.joining(","));
+      for (int copy = 0; copy < copies; copy++) {
+        lines.add(cells + ((side == 0) == (copy == 3) ? ",ill" : ",well"));
+      }
     }
     return lines;
   }

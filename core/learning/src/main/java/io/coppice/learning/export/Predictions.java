@@ -255,11 +255,20 @@ public final class Predictions {
         OptionalDouble.empty());
   }
 
-  /** How good the answers to labelled samples are, such as {@code accuracy 0.9485}. */
+  /** How good the answers to labelled samples are, such as {@code AUC 0.9812, accuracy 0.9485}. */
   public String score(int[] samples) {
-    return inputs.target().isPresent()
-        ? format("mean absolute error %s", Notation.plain(meanError(samples), 4))
-        : format("accuracy %.4f", 1 - meanError(samples));
+    if (inputs.target().isPresent()) {
+      return format("mean absolute error %s", Notation.plain(meanError(samples), 4));
+    }
+    OptionalDouble auc =
+        inputs.classes() == 2
+            ? ClassMetrics.aucOf(
+                Arrays.stream(samples).filter(inputs::isKnown).toArray(),
+                i -> Math.log(values[i][1] / values[i][0]),
+                inputs::label)
+            : OptionalDouble.empty();
+    return (auc.isPresent() ? format("AUC %.4f, ", auc.getAsDouble()) : "")
+        + format("accuracy %.4f", 1 - meanError(samples));
   }
 
   /** The same for all labelled samples. */

@@ -7,6 +7,8 @@ import java.util.Collections;
 import java.util.List;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
+import java.util.function.IntToDoubleFunction;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
@@ -118,6 +120,21 @@ public record ClassMetrics(
 
     return isSkill(kappa, errors * Math.sqrt(variance) / (1 - expected))
         || isSkill(2 * auc.orElse(0.5) - 1, errors * 2 * aucError());
+  }
+
+  /**
+   * The area under the ROC curve of some samples; empty unless both classes occur.
+   *
+   * @param score by sample; higher where class 1 is more likely
+   * @param label by sample: 0 or 1
+   */
+  public static OptionalDouble aucOf(
+      int[] samples, IntToDoubleFunction score, IntUnaryOperator label) {
+    var collector = new MetricsCollector.Classes(2, samples.length);
+    for (int i : samples) {
+      collector.add(new float[] {0, (float) score.applyAsDouble(i)}, 0, label.applyAsInt(i));
+    }
+    return collector.auc();
   }
 
   /** The standard error of the AUC of random answers, for two classes. */

@@ -72,7 +72,7 @@ interface MetricsCollector {
     }
 
     /** The share of all pairs of both classes that are in the right order; ties count half. */
-    private OptionalDouble auc() {
+    OptionalDouble auc() {
       if (ranked.length == 0 || samples[0] == 0 || samples[1] == 0) {
         return OptionalDouble.empty();
       }

@@ -380,8 +380,8 @@ class RunViewTest {
         .contains("low recall for 1 (44 %)", "pruning.target-cost");
     assertThat(
             Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(100, 18, 0.6))).text())
-        .as("cut before it had learned the class")
-        .contains("low recall for 1 (18 %)");
+        .as("no larger model has found the class")
+        .isEmpty();
     assertThat(
             Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(70, 90, 0.4))).text())
         .as("the first model gave only one answer")
@@ -390,6 +390,37 @@ class RunViewTest {
             Assessment.of(cut(right(100, 0, 0.7), right(100, 18, 0.6), right(100, 18, 0.6))).text())
         .as("the larger model missed the class, too")
         .isEmpty();
+  }
+
+  /** On 8,900 and 1,100 samples. */
+  private static Evaluation ranked(double auc, int first, int second) {
+    List<Integer> said = List.of(first + 1100 - second, second + 8900 - first);
+    return new Evaluation(
+        new ClassMetrics(List.of(8900, 1100), said, List.of(first, second), OptionalDouble.of(auc)),
+        0.35,
+        10_000);
+  }
+
+  @Test
+  void twoClassesAreJudgedByTheAuc() {
+    RunView view =
+        cut(
+            ranked(0.58, 6000, 500),
+            ranked(0.56, 8900, 0),
+            ranked(0.65, 8890, 0),
+            ranked(0.64, 8900, 0));
+    assertThat(view.resultRound()).isEqualTo(2);
+    assertThat(view.newestVerdict().orElseThrow().scoreName()).isEqualTo("AUC");
+    assertThat(Assessment.of(view).text()).as("pruning is not to blame").isEmpty();
+  }
+
+  @Test
+  void aGoodRankingDoesNotExcuseWrongAnswers() {
+    Evaluation good = ranked(0.98, 8800, 1000);
+    Evaluation shifted = ranked(0.99, 3000, 1100);
+    assertThat(finished("run", null, shifted, good).resultRound()).isEqualTo(1);
+    assertThat(Assessment.of(cut(good, good, shifted)).text())
+        .contains("accuracy from 0.9800 to 0.4100");
   }
 
   @Test

@@ -118,8 +118,11 @@ public record Assessment(Level level, String text) {
     List<String> lost = small.lostClasses(larger);
     return unless(
         lost.isEmpty() || small.isGuessing(1),
-        "The pruned model has a low recall for %s; pruning may be the cause.%s",
+        "The pruned model has a low recall for %s; %s.%s",
         Figures.list(lost, 5),
+        larger.isPresent()
+            ? "a larger model of this run found clearly more"
+            : "it was pruned before classes were added",
         remedy(run.run()));
   }
 
@@ -176,7 +179,9 @@ public record Assessment(Level level, String text) {
 
   private static String fall(MetricsSummary from, MetricsSummary to) {
     String score = to.isJudged() ? change(to.scoreName(), from.score(), to.score()) + ", " : "";
-    return ": " + score + change("loss", from.loss(), to.loss()) + ".";
+    String accuracy =
+        to.needsAccuracy() ? change("accuracy", from.accuracy(), to.accuracy()) + ", " : "";
+    return ": " + score + accuracy + change("loss", from.loss(), to.loss()) + ".";
   }
 
   private static String change(String name, double from, double to) {

@@ -13,6 +13,7 @@ import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
+import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -160,22 +161,50 @@ public final class MetricsSummary {
   }
 
   /**
-   * The figure to compare models by, at most 1: accuracy, or R² of predicted numbers. A rare class
-   * is seldom the most probable one, so then it is the AUC, or else the balanced accuracy.
+   * The figure to compare models by, at most 1: the AUC of two classes, or R² of predicted numbers.
+   * Otherwise it is the accuracy, which is balanced if a class is rare.
    */
   public double score() {
     return switch (answers) {
-      case ClassMetrics classes when classes.rare().isPresent() ->
-          classes.auc().orElse(classes.balancedAccuracy());
-      case null, default -> EvaluationRecords.accuracy(evaluated);
+      case ClassMetrics classes when usesAuc(classes) -> classes.auc().orElseThrow();
+      case ClassMetrics classes when classes.rare().isPresent() -> classes.balancedAccuracy();
+      case null, default -> accuracy();
     };
+  }
+
+  /**
+   * The agents' AUCs cannot be added up, so only their rounds with a single report would have one.
+   */
+  private boolean usesAuc(ClassMetrics classes) {
+    return classes.auc().isPresent()
+        && (classes.rare().isPresent()
+            || run.definition().getEvaluation().getMode() != EvaluationMode.FEDERATED);
+  }
+
+  /** The AUC cannot see shifted probabilities. The accuracy can, unless a class is rare. */
+  boolean needsAccuracy() {
+    return answers instanceof ClassMetrics classes && usesAuc(classes) && classes.rare().isEmpty();
+  }
+
+  /** Whether this model gains more accuracy over another one than it loses AUC. */
+  boolean answersBetterThan(MetricsSummary other) {
+    return needsAccuracy()
+        && accuracy() - other.accuracy() > Math.max(NEGLIGIBLE, other.score() - score());
+  }
+
+  /** Whether this model is better than another one on the same test data, if only by chance. */
+  boolean beats(MetricsSummary other) {
+    double gain = score() - other.score();
+    return needsAccuracy()
+        ? answersBetterThan(other) || (gain > NEGLIGIBLE && !other.answersBetterThan(this))
+        : gain > 0;
   }
 
   /** The name of {@link #score}. */
   public String scoreName() {
     return switch (answers) {
-      case ClassMetrics classes when classes.rare().isPresent() ->
-          classes.auc().isPresent() ? "AUC" : "balanced accuracy";
+      case ClassMetrics classes when usesAuc(classes) -> "AUC";
+      case ClassMetrics classes when classes.rare().isPresent() -> "balanced accuracy";
       case NumberMetrics _ -> "R²";
       case null, default -> "accuracy";
     };
@@ -191,19 +220,28 @@ public final class MetricsSummary {
    * too.
    */
   boolean isWorseThan(MetricsSummary other) {
-    double fall = other.score() - score();
+
     double harmless = Math.max(HARMLESS_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
     return scoresClearlyBelow(other)
-        || (!(fall < 0) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
+        || (!beats(other) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
   }
 
-  /** Whether the score is lower than another on the same test data, by more than chance. */
+  /**
+   * Whether the score, or the accuracy beside an AUC, is lower than another on the same test data,
+   * by more than chance.
+   */
   public boolean scoresClearlyBelow(MetricsSummary other) {
+    if (other.answersBetterThan(this)
+        && other.accuracy() - accuracy()
+            > CHANCE * Math.sqrt(variance(other.accuracy(), samples()))) {
+      return true;
+    }
     return other.score() - score() > Math.max(NEGLIGIBLE, CHANCE * other.standardError());
   }
 
   /**
-   * The classes that this model hardly finds, or finds much less often than an earlier one.
+   * The classes that this model finds much less often than an earlier one. Without an earlier one,
+   * those that it hardly finds.
    *
    * @return texts such as {@code ill (12 %)}
    */
@@ -211,16 +249,17 @@ public final class MetricsSummary {
     if (!(answers instanceof ClassMetrics now)) {
       return List.of();
     }
+    // If the ranking has improved, a lower recall only shows another threshold.
     Optional<ClassMetrics> before =
-        earlier.flatMap(MetricsSummary::classes).filter(old -> old.samples().equals(now.samples()));
-    // Pruning is not to blame for a class that an equally well trained larger model missed, too.
-    Optional<ClassMetrics> peer =
-        before.filter(_ -> earlier.get().round() > 0 && !earlier.get().scoresClearlyBelow(this));
+        earlier
+            .filter(old -> !usesAuc(now) || old.score() >= score())
+            .flatMap(MetricsSummary::classes)
+            .filter(old -> old.samples().equals(now.samples()));
     return IntStream.range(0, now.samples().size())
         .filter(c -> now.samples().get(c) >= MIN_OF_CLASS)
         .filter(
             c ->
-                (misses(now, c) && peer.filter(old -> misses(old, c)).isEmpty())
+                (misses(now, c) && earlier.isEmpty())
                     || before.filter(old -> hasLostRecall(old, now, c)).isPresent())
         .mapToObj(c -> name(c) + " (" + recall(now.recall(c)) + ")")
         .toList();
@@ -254,7 +293,7 @@ public final class MetricsSummary {
     return switch (answers) {
       case NumberMetrics _ -> (1 - score()) * Math.sqrt(2.0 / samples());
       // An upper bound (Birnbaum and Klose, 1957).
-      case ClassMetrics classes when classes.rare().isPresent() && classes.auc().isPresent() ->
+      case ClassMetrics classes when usesAuc(classes) ->
           Math.sqrt(variance(score(), Collections.min(classes.samples())));
       case ClassMetrics classes when classes.rare().isPresent() -> {
         DoubleSummaryStatistics variances =

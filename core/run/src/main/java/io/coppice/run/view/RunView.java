@@ -699,7 +699,7 @@ public final class RunView implements AutoCloseable {
         .filter(
             start ->
                 trained.isWorseThan(start)
-                    || (isSmall(mask) && !addsClasses() && start.score() > trained.score()))
+                    || (isSmall(mask) && !addsClasses() && start.beats(trained)))
         .or(
             () ->
                 firstVerdict()
@@ -802,7 +802,14 @@ public final class RunView implements AutoCloseable {
   }
 
   private static Optional<RoundProgress> best(Stream<RoundProgress> tested) {
-    return tested.max(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE));
+    // A young model may rank well, and still give the wrong answers.
+    return tested
+        .sorted(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE.reversed()))
+        .reduce(
+            (best, next) ->
+                next.verdict().orElseThrow().answersBetterThan(best.verdict().orElseThrow())
+                    ? next
+                    : best);
   }
 
   /** The mask that a closed round was trained with. */

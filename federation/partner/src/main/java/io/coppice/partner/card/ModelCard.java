@@ -350,9 +350,11 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** Origin and quality, in one sentence. */
   public String summary() {
+    String auc =
+        test().has("auc") ? "AUC " + Figures.decimals(test().get("auc").asDouble(), 2) + ", " : "";
     String score =
         test().has("accuracy")
-            ? "accuracy " + CardPage.estimate(test().get("accuracy"))
+            ? auc + "accuracy " + CardPage.estimate(test().get("accuracy"))
             : "mean absolute error " + CardPage.estimate(test().path("meanAbsoluteError"));
     return "Model of run %s, %s%s."
         .formatted(

@@ -98,7 +98,7 @@ class ModelCardTest {
     Dataset data = Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST);
     ModelCard card = weighted();
 
-    assertThat(card.testOn(data, true)).startsWith("accuracy 0.9200");
+    assertThat(card.testOn(data, true)).startsWith("AUC 0.9348, accuracy 0.9200");
     assertThat(card.warnings())
         .map(Diagnostic::toString)
         .singleElement(STRING)
@@ -117,7 +117,7 @@ class ModelCardTest {
     try (Model model = card.open()) {
       assertThat(model.predict(Map.of("x", 0.7)).label()).isEqualTo("<script>");
       assertThat(model.predict(Map.of("x", -3)).label()).isEqualTo("well");
-      assertThat(model.predictAll(data).outputs().score()).isEqualTo("accuracy 0.8800");
+      assertThat(model.predictAll(data).outputs().score()).isEqualTo("AUC 0.9348, accuracy 0.8800");
     }
   }
 
