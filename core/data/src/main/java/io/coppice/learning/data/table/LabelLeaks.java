@@ -53,6 +53,9 @@ public final class LabelLeaks {
   private final boolean isNumber;
   private final int[] samples;
 
+  /** By sample. Computed once, because a nameless person is a hash of the whole row. */
+  private final long[] persons;
+
   /** Of each sample: its class, or the rank of its number. */
   private final double[] labels;
 
@@ -78,6 +81,8 @@ public final class LabelLeaks {
             .filter(i -> !isFixed || first[i] == i)
             .limit(Math.max(2000, MAX_CELLS / columns))
             .toArray();
+    this.persons = new long[data.size()];
+    Arrays.stream(samples).forEach(i -> persons[i] = data.person(i));
   }
 
   /** Warnings about these columns; none unless the data are a table with a label. */
@@ -148,8 +153,7 @@ public final class LabelLeaks {
     // Numbers that repeat may be codes. Copies of a row would predict each other, though.
     boolean mayBeCodes = column.areWhole() && 2 * column.different() <= column.filled();
     Set<Long> seen = new HashSet<>();
-    int[] unique =
-        Arrays.stream(filled).filter(i -> mayBeCodes && seen.add(data.person(i))).toArray();
+    int[] unique = Arrays.stream(filled).filter(i -> mayBeCodes && seen.add(persons[i])).toArray();
     int bin = hasNumbers ? (int) Math.max(5, Math.cbrt(filled.length)) : 1;
     return predicts(cells(filled, value, bin), STRICT)
         .or(() -> predicts(cells(unique, value, 1), STRICT));
