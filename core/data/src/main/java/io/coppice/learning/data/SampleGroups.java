@@ -37,6 +37,8 @@ public class SampleGroups {
     IntToLongFunction scenes();
   }
 
+  private static final String TOO_LARGE = "group-too-large";
+
   private Optional<Clips> clips = Optional.empty();
 
   /** Of each sample, the photo or track that it was cut from. Empty if none was. */
@@ -180,7 +182,7 @@ public class SampleGroups {
     Arrays.setAll(joined, i -> root(joined, i));
     if (largest(joined) > Math.max(Math.max(2, largest(groups)), size / leastGroups)) {
       notes.warn(
-          "group-too-large",
+          TOO_LARGE,
           "%s cannot be kept together, because one group would hold over a tenth of the samples. So"
               + " scores may be too good, unless you provide separate test data.",
           what);
@@ -210,7 +212,9 @@ public class SampleGroups {
   List<Diagnostic> notes(SampleGroups test) {
     groups();
     Notes all = new Notes();
-    notes.list().forEach(all::add);
+    notes.list().stream()
+        .filter(note -> test == this || !note.code().equals(TOO_LARGE))
+        .forEach(all::add);
     if (test != this) {
       Optional<Names> theirs = column().flatMap(test::names);
       Set<Long> seen =

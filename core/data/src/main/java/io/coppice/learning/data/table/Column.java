@@ -315,7 +315,9 @@ final class Column {
       nines
           .filter(code -> usual.getMax() > usual.getMin() && isFar(code, usual, 1))
           .forEach(this::addCode);
+      // Other far values are real, such as the 1 of a flag, or the 0 of a machine that is off.
       DoubleStream.of(range.getMin(), range.getMax())
+          .filter(end -> end < 0 || String.valueOf((long) end).matches("(66|77|88|9[6-9])\\d*|255"))
           .filter(
               end -> different() >= MIN_DIFFERENT && isFar(end, numbersExcept(x -> x == end), FAR))
           .forEach(this::addCode);

@@ -152,6 +152,11 @@ enum ColumnRole {
         && title(column.title()).matches(PLACE);
   }
 
+  /** Whether those places hold the rows, as hospitals do. A region may well be a feature. */
+  static boolean namesSites(Column column) {
+    return namesPlaces(column) && title(column.title()).matches(THING);
+  }
+
   /** Whether a column may say when its rows were recorded. */
   static boolean tellsTime(Column column) {
     String title = title(column.title());

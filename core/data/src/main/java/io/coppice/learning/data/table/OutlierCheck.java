@@ -30,8 +30,8 @@ final class OutlierCheck {
   /** Measurements in one unit rarely leave so wide a range empty. */
   private static final double WIDE = Math.log(5);
 
-  /** The values on both sides of a jump are this many deviations apart. */
-  private static final double APART = 2;
+  /** Two units are this many deviations of the wider side apart. Two populations overlap more. */
+  private static final double APART = 4;
 
   private static final int MAX_LINES = 2;
 
@@ -89,7 +89,7 @@ final class OutlierCheck {
 
   private Optional<String> outliers() {
     long[] persons = LongStream.range(0, table.rows()).toArray();
-    Bounds usual = Bounds.of(column::number, persons).map(Bounds::widened).orElse(Bounds.NONE);
+    Bounds usual = Bounds.of(column::number, persons).map(this::plausible).orElse(Bounds.NONE);
     Set<Float> codes = column.missingValueCodes();
     int[] far =
         IntStream.range(0, table.rows())
@@ -101,6 +101,21 @@ final class OutlierCheck {
         : Optional.of(column.name() + " (" + lines(far) + ")");
   }
 
+  /** Amounts and counts have long tails. The further a tail reaches, the further it may go on. */
+  private Bounds plausible(Bounds common) {
+    Bounds wide = common.widened();
+    double size =
+        Arrays.stream(column.numbers(table.allRows()))
+            .map(x -> Math.abs(Math.clamp(x, common.low(), common.high())))
+            .average()
+            .orElse(0);
+    return size == 0
+        ? wide
+        : new Bounds(
+            (float) Math.min(wide.low(), common.low() * Math.max(1, -common.low() / size)),
+            (float) Math.max(wide.high(), common.high() * Math.max(1, common.high() / size)));
+  }
+
   private String lines(int[] some) {
     return Arrays.stream(some)
             .limit(MAX_LINES)
@@ -110,7 +125,8 @@ final class OutlierCheck {
   }
 
   private Optional<String> twoUnits() {
-    return rows.length < RareValueSuppression.MIN_COUNTED
+    return rows.length
+            < Math.max(RareValueSuppression.MIN_COUNTED, SchemaSkew.SPARSE * column.filled())
         ? Optional.empty()
         : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
   }
@@ -136,10 +152,10 @@ final class OutlierCheck {
     }
     double step = mean(at, size) - mean(0, at);
     double nearby = mean(at, at + MIN) - mean(at - MIN, at);
-    double rest = Arrays.stream(logs).map(x -> (x - mean) * (x - mean)).sum() / size - explained;
+    double spread = Math.max(deviation(0, at), deviation(at, size));
     boolean jumps =
         Math.abs(step) >= JUMP
-            && step * step >= APART * APART * rest
+            && Math.abs(step) >= APART * spread
             && nearby / step > 0.5
             && (logs[at] - logs[at - 1]) / step > 0.25;
     return jumps && mayBeUnits(i -> i >= at)
@@ -193,6 +209,12 @@ final class OutlierCheck {
 
   private double mean(int from, int to) {
     return Arrays.stream(logs, from, to).average().orElseThrow();
+  }
+
+  private double deviation(int from, int to) {
+    double mean = mean(from, to);
+    return Math.sqrt(
+        Arrays.stream(logs, from, to).map(x -> (x - mean) * (x - mean)).sum() / (to - from));
   }
 
   private static String times(double step) {

@@ -27,6 +27,9 @@ public final class SchemaSkew {
   /** Partners differ, but their means are rarely this many deviations apart. */
   private static final double FAR = 6;
 
+  /** If a smaller share of values is not 0, a few rows set the scale, so it varies by chance. */
+  static final double SPARSE = 0.05;
+
   private static final double FEW_UNKNOWN = 0.01;
   private static final double MANY_UNKNOWN = 0.05;
 
@@ -122,7 +125,9 @@ public final class SchemaSkew {
     double square = Arrays.stream(usual).map(x -> x * x).average().orElseThrow();
     double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
-    if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {
+    boolean isSparse = Arrays.stream(usual).filter(x -> x != 0).count() < SPARSE * usual.length;
+    double factor = isSparse ? OTHER_UNIT * OTHER_UNIT : OTHER_UNIT;
+    if (run.isScaled() && (ratio >= factor || ratio <= 1 / factor || isFar)) {
       warnings.warnItem(
           "mean-skew",
           "These means are far from the run's, so check for another unit or decimal mark: %s.",

@@ -4,6 +4,7 @@ import static io.coppice.common.Numbers.count;
 import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -53,9 +54,13 @@ final class TableReview {
   /** A class is rare below this part of its share among equal classes. */
   private static final double RARE = 0.2;
 
+  /** From so many rows, even a rare class can be learnt. */
+  private static final int FEW_OF_CLASS = 100;
+
   private static final String KEEP = "If one is a feature, add 'keep: [COLUMN]' to data.yaml.";
 
   private final TableSamples samples;
+  private final List<String> names;
   private final Dataset labelled;
   private final Labels labels;
   private final SampleGroups people;
@@ -77,6 +82,7 @@ final class TableReview {
     this.people = people;
     this.notes = notes;
     this.samples = samples;
+    this.names = samples.features();
     this.labelled = labelled;
     this.labels = labelled.labels();
     this.chosen = labelled.positions();
@@ -94,7 +100,7 @@ final class TableReview {
     samples.classes().remark().ifPresent(notes::add);
     samples.classes().noteGuess(samples.table().options(), labels, notes);
 
-    for (String name : samples.features()) {
+    for (String name : names) {
       Column column = samples.table().find(name).orElseThrow();
       unusable(column).ifPresentOrElse(reason -> ignore(column, reason), () -> use(column));
     }
@@ -209,6 +215,8 @@ final class TableReview {
     reasons.add(column.name() + " (" + reason + ")");
     if (column.different() <= 1 || column.role() == ColumnRole.TOGETHER) { // nothing is lost
       notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
+    } else if (ColumnRole.namesSites(column)) {
+      notes.addItem("These columns name sites, so they are no features: %s.", column.name());
     } else if (column.role() == ColumnRole.VALUES) {
       notes.warnItem(
           "unusable-columns", "These columns cannot be used for training: %s.", reasons.getLast());
@@ -249,7 +257,7 @@ final class TableReview {
       notes.warnItem(
           "missing-value-code",
           format(
-              "%s looks like a code for a missing value in %%s. If it is, add 'gaps: [%1$s]' to data.yaml.",
+              "%s looks like a code in %%s. If it means a missing value, add 'gaps: [%1$s]' to data.yaml.",
               Notation.text(code)),
           column.name());
     }
@@ -308,7 +316,7 @@ final class TableReview {
         .forEach(level -> counts.merge(level, 1L, Long::sum));
     long missing =
         Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count();
-    return PiecewiseLinearEncoding.of(counts, missing, samples.features().size());
+    return PiecewiseLinearEncoding.of(counts, missing, names.size());
   }
 
   private void reviewClasses(List<String> classes) {
@@ -329,13 +337,15 @@ final class TableReview {
             .orElse("");
     long count = counts.getOrDefault(rarest, 0L);
     if (count * classes.size() < RARE * chosen.length) {
-      notes.warn(
-          "class-imbalance",
-          "Only %,d of %,d rows %s of class %s, so accuracy will be misleading; look at the recall.",
-          count,
-          chosen.length,
-          count == 1 ? "is" : "are",
-          rarest);
+      notes.add(
+          Diagnostic.warningOrInfo(
+              count < FEW_OF_CLASS,
+              "class-imbalance",
+              "Only %,d of %,d rows %s of class %s, so the model may miss it; look at its recall.",
+              count,
+              chosen.length,
+              count == 1 ? "is" : "are",
+              rarest));
     }
   }
 }

@@ -51,14 +51,14 @@ class PeoplesTablesTest {
           windows-1252               |          | auffällig, normal  | druck, temperatur             | site-a.csv. To change that, set
           thousands                  |          | 0, 1               | income, age                   | Other columns with few values: age.
           codes-like-numbers         |          | 0, 1               | length, width, part [10D, 11F, 12E5] | Other columns with few values: part.
-          code-for-missing           |          | 0, 1               | wind, rain, sun               | -9999 looks like a code for a missing value in rain.
+          code-for-missing           |          | 0, 1               | wind, rain, sun               | -9999 looks like a code in rain.
           gaps-and-categories        |          | ill, well          | age, work [field, home, office], sex [f, m], pressure | Missing values are replaced by the column's mean: pressure (15 rows).
           row-number                 |          | no, yes            | a, b, c                       | not used for training: Unnamed: 0 (numbers the rows).
           class-is-a-feature         |          | first, second, third | survived, fare, age         | The label is 'class', because of its name. Other columns with few values: survived. To predict another one, add --label survived
           class-is-a-feature         | survived | 0, 1               | fare, age, class [first, second, third] | predicted from just fare (in 118 of 120 rows).
           test-without-labels        |          | 0, 1               | width, height, weight         | test.csv has no usable labels, so it is skipped, and a fifth of the other data is held out
           test-without-labels        |          | 0, 1               | width, height, weight         | Warning: Skipped sample_submission.csv
-          rare-class                 |          | 0, 1               | a, b                          | of class 1, so accuracy will be misleading; look at the recall.
+          rare-class                 |          | 0, 1               | a, b                          | of class 1, so the model may miss it; look at its recall.
           """,
       useHeadersInDisplayName = true)
   void readsOrSaysWhatIsLeftOut(
