@@ -20,6 +20,7 @@ import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,6 +29,7 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -311,5 +313,97 @@ class OddTablesTest {
         i -> value() + "," + "fm".charAt(i % 2) + "," + random.nextInt(different));
     assertThat(CommandRun.of("data", "check", directory.toString()).err())
         .contains("--label " + title);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          {%s,'__deleted':'false'}      | {%s,'__deleted':'true'}       | ignore: [__deleted]
+          {'op':'c','after':{%s}}       | {'op':'d','before':{%s}}      | ignore: [op]
+          {'type':'insert','data':{%s}} | {'type':'delete','data':{%s}} | label: data.label
+          {'Op':'I',%s}                 | {'Op':'U',%s}                 | label: label
+          {%s,'_fivetran_deleted':0}    | {%s,'_fivetran_deleted':1}    | label: label
+          {%s}                          | null                          | label: label
+          """)
+  void aLogOfChangesIsRefused(String insert, String change, String yaml) throws IOException {
+    options(yaml);
+    write(
+        "a.jsonl",
+        "",
+        100,
+        i ->
+            (i < 95 ? insert : change)
+                .replace("%s", "'x':" + value() + ",'label':" + i % 2)
+                .replace('\'', '"'));
+    CommandRun run = CommandRun.of("data", "check", directory.toString());
+    assertThat(run.err()).contains("the table's current rows");
+    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+  }
+
+  @Test
+  void aSurgeonsTableIsNoLogOfChanges() throws IOException {
+    write(
+        "a.csv",
+        "op,before,after,label",
+        200,
+        i -> "abcd".charAt(i / 50) + "," + value() + "," + value() + "," + i % 2);
+    assertThat(check()).doesNotContain("Warning");
+  }
+
+  @Test
+  void rowsThatMayBeErasedGetAWarning() throws IOException {
+    write("a.csv", "is_deleted,x,label", 200, i -> (i < 9) + "," + value() + "," + i % 2);
+    assertThat(check()).contains("Warning: Rows that is_deleted marks as deleted");
+  }
+
+  /** Babies come last, a flag has imputed values, costs have a long tail, and a class is rare. */
+  @Test
+  void anHonestTableGetsNoWarning() throws IOException {
+    write(
+        "a.csv",
+        "site,age,limited,cost,label",
+        3000,
+        i ->
+            "s%s,%s,%s,%s,%s"
+                .formatted(
+                    i % 5,
+                    i < 2850 ? random.nextFloat(2, 64) : random.nextFloat(4),
+                    i % 17 == 0 ? random.nextInt(1, 17) / 100f : random.nextInt(8) / 7,
+                    i == 9 ? 900 : Math.pow(value(), 8),
+                    random.nextInt(14) / 13));
+    assertThat(check()).doesNotContain("Warning");
+  }
+
+  @Test
+  void onlyThoseWithoutTestDataAreAskedForThem() throws IOException {
+    IntFunction<String> row = i -> i % 3 + 1 + "," + value() + "," + i % 2;
+    write("train.csv", "device_id,x,label", 200, row);
+    assertThat(check()).contains("provide separate test data");
+    write("test.csv", "device_id,x,label", 200, row);
+    assertThat(check()).doesNotContain("provide separate test data");
+  }
+
+  /** Both tables have the same number of cells. Quadratic work would take 50 times as long. */
+  @Test
+  void aWideTableTakesAboutAsLongAsATallOne() throws IOException {
+    long tall = cpuTime(20, 20_000);
+    assertThat(cpuTime(1000, 400)).isLessThan(5 * tall);
+  }
+
+  private long cpuTime(int columns, int rows) throws IOException {
+    write(
+        "a.csv",
+        IntStream.range(0, columns).mapToObj(c -> "gene_" + c + ",").collect(Collectors.joining())
+            + "label",
+        rows,
+        i ->
+            random.ints(columns, 0, 40).mapToObj(x -> x + ",").collect(Collectors.joining())
+                + i % 2);
+    long start = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+    assertThat(check()).contains(" columns");
+    return ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - start;
   }
 }

@@ -28,6 +28,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PipePredictionTest {
 
@@ -288,5 +290,38 @@ class PipePredictionTest {
       assertThat(run.exitCode()).as(options).isEqualTo(2);
       assertThat(run.err()).contains("topic").doesNotContain("secret");
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "{'id':{'long':7},'crp':{'double':12},'oxygen':{'string':'mask'}}",
+        "{'before':{'id':7,'crp':8},'after':{'id':7,'crp':12,'oxygen':'mask'},'op':'u'}",
+        "{'after':{'db.stays.Value':{'id':7,'crp':{'int':12},'oxygen':{'db.Aid':'mask'}}},'op':'c'}",
+        "{'schema':{},'payload':{'after':{'id':7,'crp':12,'oxygen':'mask'},'op':'r'}}"
+      })
+  void wrappedRecordsGetThePlainAnswer(String record) throws IOException {
+    String line = record.replace('\'', '"') + "\n";
+    assertThat(pipe(line)).isEqualTo(pipe(HIGH));
+    assertThat(predict("a.jsonl", line).out()).contains("1,7,ill,0.7311");
+  }
+
+  @Test
+  void nanIsMissingAndARegistrysHeaderIsSkipped() throws IOException {
+    assertThat(pipe(HIGH.replace("12", "NaN"))).isEqualTo(pipe(HIGH.replace("12", "null")));
+    assertThat(pipe("\0\0\0\0\1" + HIGH)).isEqualTo(pipe(HIGH));
+  }
+
+  @Test
+  void deletionsGetNoPrediction() throws IOException {
+    String event = "{\"op\":\"d\",\"after\":null,\"before\":" + HIGH.strip() + "}\n";
+    assertThat(pipe(event + HIGH.replace("}", ",\"__deleted\":\"true\"}")))
+        .endsWith("1,,,,deletes its row", "2,,,,deletes its row");
+  }
+
+  @Test
+  void twoClassesAreScoredByTheAuc() throws IOException {
+    String rows = "crp,oxygen,label\n7,mask,well\n9,mask,well\n8,mask,ill\n12,mask,ill\n";
+    assertThat(predict("a.csv", rows).err()).contains("AUC 0.7500, accuracy 0.7500");
   }
 }

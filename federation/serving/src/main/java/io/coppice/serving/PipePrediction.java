@@ -55,8 +55,8 @@ public final class PipePrediction {
   }
 
   /**
-   * Whether the input has the model's columns, but also broken or incomplete records, or no record
-   * at all. It consumes the input.
+   * Whether the input has the model's columns, but also broken, wrapped or incomplete records, or
+   * no record at all. It consumes the input.
    */
   public boolean hasBadRecords() throws IOException {
     if (isDocument()) {
@@ -66,9 +66,14 @@ public final class PipePrediction {
     long bad = 0;
     for (byte[] line; (good > 0 || bad < MAX_BROKEN) && (line = nextLine()) != null; ) {
       try {
-        Optional<Row> row = records.parse(line).map(predictor.reader::read);
+        Optional<Map<String, Object>> record = records.parse(line);
+        Optional<Map<String, Object>> fields = record.map(predictor.reader::unwrap);
+        Optional<Row> row = fields.map(predictor.reader::read);
         good += row.filter(own -> own.absent().size() <= own.cells().size()).isPresent() ? 1 : 0;
-        bad += row.filter(own -> !own.absent().isEmpty()).isPresent() ? 1 : 0;
+        bad +=
+            row.filter(own -> !own.absent().isEmpty() || !fields.equals(record)).isPresent()
+                ? 1
+                : 0;
       } catch (DataFormatException e) {
         bad++;
       }

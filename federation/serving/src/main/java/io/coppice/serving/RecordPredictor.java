@@ -73,7 +73,8 @@ public final class RecordPredictor {
    * @throws DataFormatException with a phrase about the record, if it does not fit the model
    */
   Answer answer(
-      Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
+      Map<String, Object> record, RowWindows windows, Optional<String> key, long position) {
+    Map<String, Object> fields = reader.unwrap(record);
     Row row = reader.read(fields);
     if (!row.absent().isEmpty() && told.add("absent")) {
       err.println(Diagnostic.warning("missing-fields", advice(fields)));

@@ -1,5 +1,7 @@
 package io.coppice.serving;
 
+import static io.coppice.learning.data.table.TextRecords.HEADER;
+
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.learning.data.DataFormatException;
@@ -70,9 +72,6 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
 
   /** An answer that the brokers refuse would stop all others. */
   private static final int MAX_BYTES = 100_000;
-
-  /** Confluent's wire format: a zero, and the schema's id. */
-  private static final int HEADER = 1 + Integer.BYTES;
 
   /**
    * @param resumeAt records before this offset are answered, and only refill the windows
@@ -305,7 +304,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         return new Answer(Map.of(), predictor.current.model().predict(value), false);
       }
       Map<String, Object> fields =
-          value[0] == 0 && value.length >= HEADER ? avro(value) : TextRecords.json(value);
+          value[0] == 0 && value.length >= HEADER
+              ? TextRecords.framedJson(value).orElseGet(() -> avro(value))
+              : TextRecords.json(value);
       hasRead = true;
       Optional<String> key =
           record.key() == null

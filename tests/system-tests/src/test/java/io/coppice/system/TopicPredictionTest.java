@@ -314,7 +314,7 @@ class TopicPredictionTest {
     String row = "{\"crp\":%d,\"oxygen\":\"mask\"}";
     send("series", "a", row.formatted(10));
     send("series", "b", row.formatted(10));
-    send("series", "b", row.formatted(12));
+    send("series", "b", "\0\0\0\0\1" + row.formatted(12)); // JSON Schema needs no registry
     Command first = predict("series", "--http-port 0");
     awaitAnswers(3);
     first.signal("TERM");

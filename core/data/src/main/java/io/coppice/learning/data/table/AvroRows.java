@@ -53,9 +53,9 @@ public final class AvroRows {
   private AvroRows() {}
 
   /** The columns of a container file, in the order of their first occurrence. */
-  static List<String> columns(Path file) {
+  static List<String> columns(Path file, Runnable onTombstone) {
     Set<String> columns = new LinkedHashSet<>();
-    forEach(file, row -> columns.addAll(row.keySet()));
+    forEach(file, onTombstone, row -> columns.addAll(row.keySet()));
     return List.copyOf(columns);
   }
 
@@ -65,6 +65,7 @@ public final class AvroRows {
     int before = table.rows();
     forEach(
         file,
+        () -> {},
         row -> {
           for (int c = 0; c < columns.size(); c++) {
             table.add(c, row.get(columns.get(c)));
@@ -73,13 +74,16 @@ public final class AvroRows {
         });
   }
 
-  private static void forEach(Path file, Consumer<Map<String, Object>> action) {
+  private static void forEach(
+      Path file, Runnable onTombstone, Consumer<Map<String, Object>> action) {
     try (DataFileReader<Object> records =
         new DataFileReader<>(file.toFile(), new GenericDatumReader<>())) {
       for (Object found : records) {
         if (found instanceof GenericRecord row) {
           action.accept(cells(row));
-        } else if (found != null) { // null is a tombstone
+        } else if (found == null) {
+          onTombstone.run();
+        } else {
           throw new DataFormatException("%s is not a table: it must hold Avro records.", file);
         }
       }

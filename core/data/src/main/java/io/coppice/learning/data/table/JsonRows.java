@@ -1,10 +1,13 @@
 package io.coppice.learning.data.table;
 
+import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.NullNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notation;
@@ -18,6 +21,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.Spliterator;
 import java.util.Spliterators;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
@@ -28,7 +32,12 @@ import java.util.stream.StreamSupport;
  */
 record JsonRows(Path file, List<String> keys) implements Lines {
 
-  private static final ObjectMapper MAPPER = new ObjectMapper();
+  /** Python writes NaN and Infinity, though JSON has neither. */
+  static final ObjectMapper MAPPER =
+      JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
+
+  /** The full name of an Avro record or enum, such as {@code clinic.stays.Value}. */
+  private static final Pattern AVRO_NAME = Pattern.compile("[\\w.]+\\.[A-Z]\\w*");
 
   /** The same limit as for the columns of a CSV file. */
   private static final int MAX_KEYS = 16_384;
@@ -36,14 +45,14 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   /**
    * @param isAlone false for one of several files, which may well hold a single record
    */
-  static JsonRows open(Path file, boolean isAlone) throws IOException {
+  static JsonRows open(Path file, boolean isAlone, Runnable onTombstone) throws IOException {
     Set<String> keys = new LinkedHashSet<>();
     int count = 0;
     boolean hasGroups = false;
-    try (Stream<ObjectNode> rows = rows(file)) {
+    try (Stream<ObjectNode> rows = rows(file, onTombstone)) {
       for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
         count++;
-        hasGroups |= row.valueStream().anyMatch(JsonNode::isContainerNode);
+        hasGroups |= row.valueStream().map(JsonRows::plain).anyMatch(JsonNode::isContainerNode);
         keys.addAll(flat("", row).keySet());
         if (keys.size() > MAX_KEYS) {
           throw new DataFormatException("%s has more than %,d keys.", file, MAX_KEYS);
@@ -62,20 +71,47 @@ record JsonRows(Path file, List<String> keys) implements Lines {
     Map<String, JsonNode> values = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> field : row.properties()) {
       String key = start + field.getKey();
-      JsonNode value = field.getValue();
+      JsonNode value = plain(field.getValue());
       values.putAll(
           value instanceof ObjectNode inner ? flat(key + ".", inner) : Map.of(key, value));
     }
     return values;
   }
 
-  private static Stream<ObjectNode> rows(Path file) throws IOException {
+  /** Avro's JSON wraps an optional value in its type, as in {@code {"double": 80.5}}. */
+  private static JsonNode plain(JsonNode value) {
+    if (value.isDouble() && !Double.isFinite(value.doubleValue())) {
+      return Double.isNaN(value.doubleValue()) ? NullNode.instance : new TextNode(value.asText());
+    }
+    if (!value.isObject() || value.size() != 1) {
+      return value;
+    }
+    String type = value.fieldNames().next();
+    JsonNode inner = value.get(type);
+    boolean isUnion =
+        switch (type) {
+          case "int", "long" -> inner.isIntegralNumber();
+          case "float", "double" -> inner.isNumber() || inner.isTextual(); // Avro quotes NaN
+          case "string" -> inner.isTextual();
+          case "boolean" -> inner.isBoolean();
+          default -> (inner.isObject() || inner.isTextual()) && AVRO_NAME.matcher(type).matches();
+        };
+    return isUnion ? plain(inner) : value;
+  }
+
+  private static Stream<ObjectNode> rows(Path file, Runnable onTombstone) throws IOException {
     MappingIterator<JsonNode> values =
         MAPPER.readerFor(JsonNode.class).readValues(DataFiles.open(file));
     return StreamSupport.stream(
             Spliterators.spliteratorUnknownSize(values, Spliterator.ORDERED), false)
         .map(ConnectEnvelope::unwrap)
-        .filter(row -> !row.isNull()) // a tombstone
+        .filter(
+            row -> {
+              if (row.isNull()) {
+                onTombstone.run();
+              }
+              return !row.isNull();
+            })
         .map(
             row -> {
               if (row instanceof ObjectNode object) {
@@ -96,7 +132,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   @Override
   public Stream<Line> read() throws IOException {
     int[] number = {0};
-    Stream<ObjectNode> rows = rows(file);
+    Stream<ObjectNode> rows = rows(file, () -> {});
     return Stream.concat(
             Stream.of(new Line(0, keys)), rows.map(row -> new Line(++number[0], cells(row))))
         .onClose(rows::close);

@@ -102,6 +102,15 @@ public final class RowReader {
     return row;
   }
 
+  /**
+   * The new row of a change event from Debezium, or else the record itself.
+   *
+   * @throws DataFormatException with a phrase about the record, if it deletes its row
+   */
+  public Map<String, Object> unwrap(Map<String, Object> fields) {
+    return ChangeLog.newRow(fields, title -> column(title, fields).isPresent());
+  }
+
   private Cell cell(Feature column, Object value, Row row) {
     Cell found =
         switch (value) {

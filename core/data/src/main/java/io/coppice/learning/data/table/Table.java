@@ -433,6 +433,9 @@ public final class Table {
    * @throws DataFormatException if there are none
    */
   public Dataset build() {
+    if (!mapping().isForNewRows()) {
+      ChangeLog.check(this);
+    }
     checkNamed("ignore", mapping().isForNewRows() ? List.of() : options.ignore());
     checkNamed(
         options.identifier().isPresent() ? "identifier" : "together",

@@ -41,7 +41,7 @@ public final class TableReader {
    */
   public static Table read(List<Path> files, TableOptions options, boolean mayNameImages) {
     Table table = new Table(options, mayNameImages);
-    List<String> fields = fields(files, table.notes());
+    List<String> fields = fields(files, options, table.notes());
     for (Path file : files) {
       if (file.toString().matches("(?i).*\\.parquet")) {
         ParquetReader.read(file, options, table);
@@ -68,14 +68,16 @@ public final class TableReader {
   }
 
   /** The fields of all JSON and Avro files. Producers omit nulls, and schemas evolve. */
-  private static List<String> fields(List<Path> files, Notes notes) {
+  private static List<String> fields(List<Path> files, TableOptions options, Notes notes) {
     List<Set<String>> byFile = new ArrayList<>();
     for (Path file : files) {
       try {
+        Runnable onTombstone = () -> ChangeLog.checkTombstone(file, options);
         if (file.toString().matches(AVRO)) {
-          byFile.add(new LinkedHashSet<>(AvroRows.columns(file)));
+          byFile.add(new LinkedHashSet<>(AvroRows.columns(file, onTombstone)));
         } else if (file.toString().matches(JSON)) {
-          byFile.add(new LinkedHashSet<>(JsonRows.open(file, files.size() == 1).keys()));
+          byFile.add(
+              new LinkedHashSet<>(JsonRows.open(file, files.size() == 1, onTombstone).keys()));
         }
       } catch (IOException e) {
         throw DataFormatException.unreadable(file.toString(), e);

@@ -2,7 +2,6 @@ package io.coppice.learning.data.table;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import de.siegmar.fastcsv.reader.CsvParseException;
@@ -13,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,10 +27,12 @@ import java.util.stream.Stream;
 public final class TextRecords {
 
   private static final ObjectReader JSON =
-      new ObjectMapper()
-          .reader(
-              DeserializationFeature.FAIL_ON_TRAILING_TOKENS,
-              DeserializationFeature.FAIL_ON_READING_DUP_TREE_KEY);
+      JsonRows.MAPPER.reader(
+          DeserializationFeature.FAIL_ON_TRAILING_TOKENS,
+          DeserializationFeature.FAIL_ON_READING_DUP_TREE_KEY);
+
+  /** Bytes of a schema registry's header: a zero, and the schema's id. */
+  public static final int HEADER = 1 + Integer.BYTES;
 
   private final RowReader reader;
   private final Charset charset;
@@ -63,6 +65,21 @@ public final class TextRecords {
     return fields;
   }
 
+  /**
+   * The fields of a JSON object after a schema registry's header; empty for other bytes, such as
+   * Avro.
+   */
+  public static Optional<Map<String, Object>> framedJson(byte[] bytes) {
+    if (bytes.length <= HEADER || bytes[0] != 0 || bytes[HEADER] != '{') {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(json(Arrays.copyOfRange(bytes, HEADER, bytes.length)));
+    } catch (DataFormatException _) {
+      return Optional.empty(); // Avro may start with the same byte
+    }
+  }
+
   private static Object plain(JsonNode value) {
     return switch (value.getNodeType()) {
       case NULL -> null;
@@ -89,6 +106,10 @@ public final class TextRecords {
    * @throws DataFormatException if the line is broken
    */
   public Optional<Map<String, Object>> parse(byte[] line) {
+    Optional<Map<String, Object>> framed = framedJson(line);
+    if (framed.isPresent()) {
+      return framed;
+    }
     String text = text(line).replace("\uFEFF", "");
     if (text.isBlank()) {
       return Optional.empty();

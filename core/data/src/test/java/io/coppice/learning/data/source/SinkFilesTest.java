@@ -102,7 +102,7 @@ class SinkFilesTest {
       strings = {"partition=%d", "year=2026/month=0%d/day=01", "2026/0%d", "unit=a-test-%d"})
   void partitionFoldersAreOneTableWithoutTemporaryFiles(String folder) throws IOException {
     String first = "topics/stays/" + folder.formatted(1) + "/stays+0+";
-    json(first + "0000000000.json", 30, i -> i == 7 ? "null" : stay(i));
+    json(first + "0000000000.json", 29, SinkFilesTest::stay);
     json(
         "topics/stays/" + folder.formatted(2) + "/stays+1+0000000000.json", 1, SinkFilesTest::stay);
     json(first + "0000000000.keys.json", 30, i -> "{\"key\": 1}");
