@@ -94,6 +94,7 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
         _tell(column, cells, np.isnan(values), "are not numbers and count as missing")
     else:
         values = _rounded(values, values[among])
+    values[np.isin(values, np.array(column.get("gaps", []), np.float32))] = np.nan
     marker = []
     if (ramps := column.get("ramps")) and ramps["marksMissing"]:
         marker = [np.isnan(values)]

@@ -7,6 +7,7 @@ import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RollbackDetector;
+import io.coppice.consent.SchemaStore;
 import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
 import io.coppice.run.log.EventLog;
@@ -112,7 +113,8 @@ public final class AgentProgram extends Program {
     // No private run can name a key that ends with the process, so there is nothing to remember.
     Optional<PartnerHome> home = signing.file().flatMap(file -> home(name, file, spent, terms));
     identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home, Optional.of(spent)));
-    Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number));
+    Optional<SchemaStore> schema = home.filter(_ -> !terms.allowsOpenRuns()).map(SchemaStore::new);
+    Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number), schema);
     if (home.isPresent()) {
       own = new LocalDataSource(home.get(), data.path(), reader, note -> LOG.warn("{}", note));
     } else {

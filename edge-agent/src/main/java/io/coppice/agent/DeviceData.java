@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
 import io.coppice.common.random.SplitMix64;
+import io.coppice.consent.SchemaStore;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.partition.HoldOut;
 import io.coppice.learning.data.partition.Partitioner;
@@ -49,14 +50,21 @@ final class DeviceData {
    * Reads the data, takes the agent's part, and sets aside the hold-out.
    *
    * @param slot the number of the agent's slot, if it has one
+   * @param schema empty to guess at each reading
    * @throws UserError if an option is wrong
    */
-  AgentData read(Optional<Integer> slot) {
+  AgentData read(Optional<Integer> slot, Optional<SchemaStore> schema) {
     if (!(holdOut >= 0 && holdOut < 1)) {
       throw UserError.badInput("--hold-out is " + holdOut + "; it must be at least 0 and below 1.");
     }
     int part = slot.orElse(index);
-    Dataset all = UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN));
+    Dataset all =
+        UserError.reading(
+            "--data",
+            () ->
+                schema
+                    .map(store -> store.readAgreed(data))
+                    .orElseGet(() -> Datasets.open(data, Split.TRAIN)));
     return holdOut(partition == null ? all : part(all, part), part);
   }
 

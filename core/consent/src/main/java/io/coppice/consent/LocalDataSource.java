@@ -8,7 +8,6 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
@@ -122,7 +121,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private static Dataset read(PartnerHome home, Path path, Consumer<Diagnostic> say) {
-    Dataset data = Datasets.open(path, Split.TRAIN);
+    Dataset data = new SchemaStore(home).readAsked(path);
     Dataset usable = usable(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
     // 50.
@@ -266,8 +265,8 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
-   * The newest data that fit a run. A run with noise gets all of the newest: in a cohort, the
-   * fiftieth new person would let 49 others in, which is more than the noise hides.
+   * The newest data that fit a run. A run with noise gets all of them: in a cohort, the fiftieth
+   * new person would let 49 others in, which is more than the noise hides.
    */
   @Override
   public synchronized AgentData samplesFor(RunDefinition run) {
@@ -276,7 +275,7 @@ public final class LocalDataSource implements PartnerData {
       tellLeaks(run, newest.train());
     }
     boolean hasNoise = run.hasDifferentialPrivacy();
-    AgentData data = hasNoise ? newest : fitting(run);
+    AgentData data = fitting(run);
     Optional<AgentData.Split> split =
         Optional.of(data.train()).filter(_ -> run.holdsOut()).map(table -> split(run, table));
     return new AgentData(
@@ -364,6 +363,10 @@ public final class LocalDataSource implements PartnerData {
 
   private static Optional<String> fault(RunDefinition run, Dataset data) {
     try {
+      if (run.hasDifferentialPrivacy()) { // no cell may decide this
+        new ExpectedSchema(data).checkTitles(run.dataSpec());
+        return Optional.empty();
+      }
       if (run.countsRawValues()) {
         new ExpectedSchema(data).checkTitlesOfStatistics(run.dataSpec());
         return Optional.empty();

@@ -66,6 +66,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     // Noise protects people however a run scales the columns that the schema allows.
     boolean isCovered =
         run.hasDifferentialPrivacy()
+            && !addsClasses(spec)
             && (counts ? differences : schema.differences(spec, false)).isEmpty();
     if (isFirst || isCovered) {
       // Titles come first. Otherwise a wrong one would let the operator try out classes forever.
@@ -194,6 +195,21 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
                     one.preprocessing()
                         .filter(its -> its.purpose() != Purpose.TRAINING)
                         .isPresent());
+  }
+
+  /**
+   * Whether a table's label gets a class that no agreed run had. Only definitions count, because
+   * the operator sees who asks.
+   */
+  private boolean addsClasses(DataSpec spec) {
+    List<String> known =
+        agreed()
+            .flatMap(one -> one.preprocessing().stream())
+            .map(Preprocessing::data)
+            .filter(before -> before.label().equals(spec.label()))
+            .flatMap(before -> before.classes().stream())
+            .toList();
+    return !spec.columns().isEmpty() && !known.isEmpty() && !known.containsAll(spec.classes());
   }
 
   private Stream<Agreement> agreed() {

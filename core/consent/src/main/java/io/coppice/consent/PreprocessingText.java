@@ -118,14 +118,19 @@ final class PreprocessingText {
 
   private String encoding(Feature column) {
     return switch (column) {
-      case Feature.Number _ when countsExactly() -> "numbers";
+      case Feature.Number number when countsExactly() -> "numbers" + gaps(number);
       case Feature.Number number ->
           numbers(number.mean(), number.deviation())
+              + gaps(number)
               + (number.fill().isPresent() ? ", missing values as " + number.filling() : "")
               + number.ramps().map(PreprocessingText::ramps).orElse("");
       case Feature.Category category ->
           countsExactly() ? "categories and numbers" : words("categories", category.values());
     };
+  }
+
+  private static String gaps(Feature.Number number) {
+    return number.gaps().isEmpty() ? "" : ", missing if one of " + number.gaps();
   }
 
   private static String ramps(PiecewiseLinearEncoding ramps) {

@@ -43,6 +43,9 @@ public final class DataDefaults {
   /** What happens instead of federated statistics. */
   static final String WITHOUT_STATISTICS = "So the preprocessing is derived from --data alone.";
 
+  static final String FROM_RANGES =
+      "So numbers are scaled by the schema's ranges, which must be tight.";
+
   private DataDefaults() {}
 
   /**
@@ -73,6 +76,9 @@ public final class DataDefaults {
           case Facts.Sums.Noisy(var histograms) -> histograms.proposal().spec();
           case Facts.Sums.Exact(var statistics) -> statistics.proposal().spec();
           case Facts.Sums.Failed(String why) -> {
+            if (own.size() == 0) {
+              throw UserError.failed("%s A schema needs them, so no training was started.", why);
+            }
             draft.tell(
                 Diagnostic.warningOrInfo(
                     facts.simulation().isEmpty() || draft.isPrivate(),
@@ -232,7 +238,7 @@ public final class DataDefaults {
               "too-many-columns",
               "Statistics take at most %,d columns. %s",
               StatisticsQuery.MAX_COLUMNS,
-              WITHOUT_STATISTICS));
+              table.size() == 0 ? FROM_RANGES : WITHOUT_STATISTICS));
     } else {
       askFirst(draft, query);
     }

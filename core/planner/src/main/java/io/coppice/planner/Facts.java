@@ -50,7 +50,7 @@ public record Facts(
       Optional<Integer> people, List<String> command, List<String> withoutNoise) {}
 
   /**
-   * The operator's own samples.
+   * The operator's own samples. With a schema, they are a table without rows.
    *
    * @param own as the network takes them ({@link DataDefaults#shaped})
    * @param proposed the preprocessing that they suggest

@@ -31,6 +31,7 @@ import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -93,6 +94,18 @@ public final class NoiseDefaults {
    * @param wanted what the operator's table suggests
    */
   static void askAgents(RunDraft draft, Dataset table, DataSpec wanted) {
+    List<String> lost =
+        wanted.ignored().stream()
+            .filter(name -> StatisticsQuery.mayHelpElsewhere(table, name))
+            .toList();
+    if (!lost.isEmpty() && draft.facts().simulation().isEmpty()) {
+      draft.tell(
+          Diagnostic.warning(
+                  "undescribed-columns",
+                  "With noise, these columns are left out, even if partners have values in them: %s. To use one, give its 'range' or 'values' under 'schema' in data.yaml.",
+                  Diagnostic.ITEMS)
+              .withItems(lost));
+    }
     double spent =
         roundedDown(
             Histograms.SHARE * GaussianAccountant.muSquared(draft.get(EPSILON).orElseThrow()));
@@ -102,13 +115,18 @@ public final class NoiseDefaults {
       draft.tell(
           Diagnostic.warning(
               "no-noisy-statistics",
-              "Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. %s It is published without noise, so use public data there.",
-              DataDefaults.WITHOUT_STATISTICS));
+              "Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. %s",
+              table.size() == 0
+                  ? DataDefaults.FROM_RANGES
+                  : DataDefaults.WITHOUT_STATISTICS
+                      + " It is published without noise, so use public data there."));
       return;
     }
-    draft.tell(
-        Diagnostic.info(
-            "Categories, classes and value ranges of --data are published without noise."));
+    if (table.size() > 0) {
+      draft.tell(
+          Diagnostic.info(
+              "Categories, classes and value ranges of --data are published without noise. Other categories need a schema."));
+    }
     String share = "the histograms' share of epsilon";
     draft
         .askFirst(

@@ -89,7 +89,8 @@ public final class TrainingDefaults {
               facts.statistics().get().label().filled() / own.width(), agents, Integer.MAX_VALUE);
       choose(draft, own, samples, samples / agents);
     } else {
-      choose(draft, own, own.size(), own.size());
+      int samples = own.size() == 0 ? SMALL : own.size(); // a schema has no rows
+      choose(draft, own, samples, samples);
     }
   }
 
@@ -126,7 +127,7 @@ public final class TrainingDefaults {
     }
     int batch = batch(ofAgent);
     if (ofAgent < batch) {
-      batch = Math.clamp(data.size(), 1, batch);
+      batch = Math.clamp(data.size() == 0 ? samples : data.size(), 1, batch);
     }
     // A number to predict allows only half the step size.
     int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;

@@ -80,8 +80,11 @@ public final class LogData {
                               r.getMeans(),
                               r.getDeviation(),
                               r.getMarksMissing(),
-                              r.getLinear())));
-      case CATEGORY -> new Feature.Category(column.getName(), column.getValues());
+                              r.getLinear())),
+              column.getGaps(),
+              column.getDeclared());
+      case CATEGORY ->
+          new Feature.Category(column.getName(), column.getValues(), column.getDeclared());
     };
   }
 
@@ -112,6 +115,8 @@ public final class LogData {
     return switch (column) {
       case Feature.Number number ->
           log.setKind(ColumnKind.NUMBER)
+              .setGaps(number.gaps())
+              .setDeclared(number.declared())
               .setMean(number.mean())
               .setDeviation(number.deviation())
               .setFill(number.fill().isPresent() ? number.filling() : null)
@@ -129,7 +134,10 @@ public final class LogData {
                       .orElse(null))
               .build();
       case Feature.Category category ->
-          log.setKind(ColumnKind.CATEGORY).setValues(category.values()).build();
+          log.setKind(ColumnKind.CATEGORY)
+              .setValues(category.values())
+              .setDeclared(category.declared())
+              .build();
     };
   }
 }

@@ -5,10 +5,12 @@ import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.data.table.SchemaFile;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.planner.DataDefaults;
@@ -47,6 +49,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Gathers the facts for the planner from the coalition, the data and an earlier run, and defines
@@ -61,6 +65,7 @@ public final class RunStarter {
    * What the operator says besides the settings.
    *
    * @param data the operator's own samples, which give defaults and test the models
+   * @param schema describes the partners' tables, so that the data only test
    * @param from the run to continue: its id, {@code last}, or {@code last:ID}
    * @param people in the data of all partners, roughly
    * @param ifAbsent whether an existing run with the same id and definition is accepted
@@ -69,6 +74,7 @@ public final class RunStarter {
    */
   public record Options(
       Optional<Path> data,
+      Optional<Path> schema,
       Optional<String> from,
       Optional<Integer> people,
       boolean ifAbsent,
@@ -87,6 +93,8 @@ public final class RunStarter {
 
   /** Null until the run is started. */
   private Facts facts;
+
+  private Predicate<String> accepts = _ -> false;
 
   /**
    * @param sizing of topics that do not exist yet
@@ -111,11 +119,18 @@ public final class RunStarter {
    * Defines the run, which is private unless the operator says otherwise. For a new model of a
    * table, this first waits for the agents' statistics.
    *
+   * @param accepts tells the operator whom the noise does not protect, and returns whether to
+   *     continue
    * @return the run in the log; empty after a dry run
    * @throws UserError if settings or data are wrong, the id is taken, or the log does not answer
    */
-  public Optional<RunDefinition> start(Overrides given) throws IOException, InterruptedException {
+  public Optional<RunDefinition> start(Overrides given, Predicate<String> accepts)
+      throws IOException, InterruptedException {
+    this.accepts = accepts;
     given.check();
+    if (options.from().isPresent() && options.schema().isPresent()) {
+      throw UserError.badInput("A series keeps its first schema: leave out --schema or --from.");
+    }
     if (options.ifAbsent() && given.runId().isEmpty()) {
       throw UserError.badInput(
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
@@ -133,11 +148,27 @@ public final class RunStarter {
     String id = given.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID));
     facts = gather(given, options.typed());
     List<Diagnostic> aboutData = new ArrayList<>();
-    options.data().ifPresent(path -> facts = facts.with(read(path, given, aboutData)));
+    Optional<SchemaFile> schema =
+        options
+            .schema()
+            .map(
+                file ->
+                    UserError.reading(
+                        "--schema", () -> SchemaFile.read(file, DataDefaults.label(given))));
+    if (schema.isPresent()) {
+      facts = facts.with(read(schema.get(), aboutData));
+    } else {
+      options.data().ifPresent(path -> facts = facts.with(read(path, given, aboutData)));
+    }
     Plan plan = RunPlanner.plan(given, facts); // finds mistakes before anybody is asked
-    facts.data().ifPresent(data -> DataDefaults.checkCanPublish("--data", data.own()));
+    facts
+        .data()
+        .filter(_ -> schema.isEmpty())
+        .ifPresent(data -> DataDefaults.checkCanPublish("--data", data.own()));
     tellAboutData(aboutData);
     tell(plan);
+    confirmUnprotected(
+        plan, given, schema.filter(SchemaFile::isFromRows).flatMap(_ -> options.schema()));
     if (plan.statistics().isPresent() && options.dryRun()) {
       out.printf(
           "A real start derives the preprocessing from %s of all agents.%n",
@@ -161,15 +192,52 @@ public final class RunStarter {
     facts =
         gather(
                 given,
-                next.previous().hasDifferentialPrivacy() ? fromFreshWeights(data) : options.typed())
+                next.previous().hasDifferentialPrivacy()
+                    ? fromFreshWeights(data, !next.previous().dataSpec().columns().isEmpty())
+                    : options.typed())
             .with(next.facts(data, out));
     Plan plan = RunPlanner.plan(given, facts);
+    confirmUnprotected(plan, given, Optional.empty());
     Set<String> lost = lostIds();
     TrainingRun run = plan.named(given.runId().orElseGet(() -> next.id(lost, out::println)));
     var weights = next.addWeights(run);
     tell(plan);
     plan.explain(details);
     return publish(run, weights, data, next.runs());
+  }
+
+  /**
+   * Asks before real rows shape a run with noise. A coalition remembers the answer for each file.
+   */
+  private void confirmUnprotected(Plan plan, Overrides given, Optional<Path> schemaFromRows)
+      throws IOException, InterruptedException {
+    List<Path> files =
+        Stream.concat(schemaFromRows.stream(), options.data().stream())
+            .filter(file -> coalition.filter(own -> own.acceptsUnprotected(file)).isEmpty())
+            .toList();
+    if (files.isEmpty() || !RunDefinition.hasDifferentialPrivacy(plan.definition())) {
+      return;
+    }
+    String risk =
+        "The people behind %s get no privacy guarantee, even if they also train: %s are published without noise."
+            .formatted(
+                String.join(" and ", files.stream().map(Path::toString).toList()),
+                options.data().isPresent()
+                    ? "classes, categories, ranges and test scores"
+                    : "classes, categories and rounded ranges");
+    if (options.dryRun() || (options.ifAbsent() && exists(given))) {
+      out.println(Diagnostic.warning("unprotected-rows", risk));
+    } else if (!accepts.test(risk)) {
+      throw UserError.failed(
+          "Nothing was published. To continue, add --accept-unprotected. A table needs no real rows: give only a --schema from a codebook, with 'origin: public'.");
+    } else if (coalition.isPresent()) {
+      coalition.get().acceptUnprotected(files);
+    }
+  }
+
+  private boolean exists(Overrides given) throws InterruptedException {
+    cluster.createTopics(sizing);
+    return EventLog.of(cluster.config()).find(given.runId()).isPresent();
   }
 
   private Facts gather(Overrides given, List<String> withoutNoise)
@@ -193,7 +261,7 @@ public final class RunStarter {
   }
 
   /** The typed command without {@code --from}. */
-  private List<String> fromFreshWeights(Optional<Path> data) {
+  private List<String> fromFreshWeights(Optional<Path> data, boolean isTable) {
     List<String> words = new ArrayList<>(options.typed());
     int from = words.indexOf("--from");
     if (from >= 0) {
@@ -201,7 +269,10 @@ public final class RunStarter {
     }
     words.removeIf(word -> word.startsWith("--from="));
     if (options.data().isEmpty()) {
-      words.addAll(List.of("--data", data.map(Path::toString).orElse("TEST-DATA")));
+      words.addAll(
+          data.isEmpty() && isTable
+              ? List.of("--schema", "SCHEMA")
+              : List.of("--data", data.map(Path::toString).orElse("TEST-DATA")));
     }
     return words;
   }
@@ -255,7 +326,7 @@ public final class RunStarter {
   private Optional<Path> testDataOf(RunDefinition previous, Coalition coalition) {
     Optional<Path> known = coalition.testData(previous.id());
     Optional<Path> data = known.filter(Files::exists);
-    if (data.isEmpty() && previous.isComputable()) {
+    if (data.isEmpty() && previous.isComputable() && (known.isPresent() || !previous.holdsOut())) {
       out.println(
           Diagnostic.warning(
               "no-test-data",
@@ -263,6 +334,24 @@ public final class RunStarter {
                   + "Without --data, this run's models are not tested, unless 'coppice host' has --test-data."));
     }
     return data;
+  }
+
+  /** Also checks that any test data fit the schema. */
+  private Facts.Data read(SchemaFile schema, List<Diagnostic> notes) {
+    DataSpec spec = schema.proposal().spec();
+    notes.addAll(schema.proposal().notes());
+    options
+        .data()
+        .ifPresent(
+            path ->
+                notes.addAll(
+                    UserError.reading(
+                        "--data",
+                        () ->
+                            Datasets.open(path, Split.TEST, spec.label())
+                                .preprocess(spec)
+                                .notes())));
+    return new Facts.Data(schema.table(), spec);
   }
 
   private static Facts.Data read(Path path, Overrides given, List<Diagnostic> notes) {

@@ -125,7 +125,13 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
     out.printf("Run %s is finished after round %d.%n", run.id(), next - 1);
     var options =
         new RunStarter.Options(
-            Optional.empty(), Optional.of(run.id()), Optional.empty(), false, false, List.of());
+            Optional.empty(),
+            Optional.empty(),
+            Optional.of(run.id()),
+            Optional.empty(),
+            false,
+            false,
+            List.of());
     RunDefinition defined =
         new RunStarter(
                 cluster,

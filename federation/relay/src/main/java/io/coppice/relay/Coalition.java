@@ -14,6 +14,8 @@ import java.io.StringWriter;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
 import java.util.Optional;
 import java.util.Properties;
 
@@ -33,6 +35,7 @@ public record Coalition(Path directory, URI address) {
   private static final String ADDRESS = "address";
   private static final String MOVED = "moved.txt";
   private static final String TEST_DATA = "test-data";
+  private static final String UNPROTECTED = "unprotected.txt";
   private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
   private static final String EVALUATOR_HEAD =
@@ -177,6 +180,23 @@ public record Coalition(Path directory, URI address) {
     WholeFile.write(
         Files.createDirectories(directory.resolve(TEST_DATA)).resolve(runId),
         file -> Files.writeString(file, data.toAbsolutePath() + "\n"));
+  }
+
+  /** Whether the operator has accepted that the people behind a file get no privacy guarantee. */
+  public boolean acceptsUnprotected(Path file) {
+    return text(directory.resolve(UNPROTECTED))
+        .orElse("")
+        .lines()
+        .anyMatch(file.toAbsolutePath().normalize().toString()::equals);
+  }
+
+  /** Remembers that answer. */
+  public void acceptUnprotected(List<Path> files) throws IOException {
+    Files.write(
+        directory.resolve(UNPROTECTED),
+        files.stream().map(file -> file.toAbsolutePath().normalize().toString()).toList(),
+        StandardOpenOption.CREATE,
+        StandardOpenOption.APPEND);
   }
 
   public Partners partners() {

@@ -6,6 +6,8 @@ import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.data.table.SchemaFile;
+import io.coppice.learning.data.table.SchemaInference;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.run.AgentData;
@@ -29,6 +31,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.function.ToDoubleFunction;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -74,6 +77,13 @@ public final class TableBenchmark implements Callable<Integer> {
       paramLabel = "DIRECTORY",
       description = "Gets each row as TABLE-EPSILON.json.")
   private Path reports;
+
+  @Option(
+      names = "--schema",
+      paramLabel = "FACTOR",
+      description =
+          "Starts from a guessed schema alone, with ranges that are so many times as wide.")
+  private Double widening;
 
   public static void main(String[] arguments) {
     System.exit(new CommandLine(new TableBenchmark()).execute(arguments));
@@ -129,7 +139,11 @@ public final class TableBenchmark implements Callable<Integer> {
     for (int seed : seeds) {
       Overrides given = given(partners, epsilon, seed);
       settings.forEach(given::set);
-      scores.add(measure(table, given, seed));
+      LocalData data = new LocalData(bySite(table), given, Purpose.EXPERIMENT);
+      if (widening != null) {
+        data.startFrom(schema(table, widening));
+      }
+      scores.add(measure(data, given, seed));
     }
     if (reports != null) {
       Path file =
@@ -161,14 +175,45 @@ public final class TableBenchmark implements Callable<Integer> {
         .set("agents.expected=" + partners);
   }
 
+  /**
+   * What {@code data check --write-schema} writes, with wider ranges. Those without negative
+   * numbers get none.
+   */
+  static SchemaFile schema(Path table, double widening) throws IOException {
+    SchemaInference guess = new SchemaInference(Datasets.open(table, Split.TRAIN).labelled());
+    String lines =
+        Pattern.compile("range: \\[(.+?), (.+?)]")
+            .matcher(guess.missingLines())
+            .replaceAll(
+                range -> {
+                  double low = Double.parseDouble(range.group(1));
+                  double width = Double.parseDouble(range.group(2)) - low;
+                  double start =
+                      Math.max(low - (widening - 1) * width / 2, low < 0 ? -Double.MAX_VALUE : 0);
+                  return "range: " + List.of(start, start + widening * width);
+                });
+    Path file = Files.createTempFile("schema", ".yaml");
+    try {
+      return SchemaFile.read(
+          Files.writeString(
+              file, (Files.exists(guess.file()) ? Files.readString(guess.file()) : "") + lines),
+          Optional.empty());
+    } finally {
+      Files.delete(file);
+    }
+  }
+
   static LocalData.Options bySite(Path table) {
     return new LocalData.Options(table, 1, Optional.of(BY_SITE), Optional.empty());
   }
 
   /** Plans and trains as the demo does, with statistics first. */
   static TableScore measure(Path table, Overrides given, int seed) throws InterruptedException {
+    return measure(new LocalData(bySite(table), given, Purpose.EXPERIMENT), given, seed);
+  }
+
+  static TableScore measure(LocalData data, Overrides given, int seed) throws InterruptedException {
     SplittableRandom random = new SplittableRandom(seed);
-    LocalData data = new LocalData(bySite(table), given, Purpose.EXPERIMENT);
     List<AgentData> shares = data.share(data.plan().definition());
     if (given.hasDifferentialPrivacy() && data.statistics().isPresent()) {
       RunDefinition counting = RunDefinition.of(data.statistics().orElseThrow(), 0);

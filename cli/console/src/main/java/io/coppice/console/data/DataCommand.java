@@ -1,9 +1,15 @@
 package io.coppice.console.data;
 
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.data.table.SchemaInference;
+import io.coppice.learning.data.table.TableOptions;
+import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
@@ -11,6 +17,7 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -30,6 +37,9 @@ public final class DataCommand {
     @Parameters(index = "0", paramLabel = "PATH")
     private Path path;
 
+    @Option(names = "--write-schema")
+    private boolean writesSchema;
+
     @Option(names = "--definition")
     private boolean definition;
 
@@ -45,7 +55,9 @@ public final class DataCommand {
       Optional<String> chosen = Optional.ofNullable(label);
       DataReport report = new DataReport(path, chosen, verbose, out);
       try {
-        if (definition) {
+        if (writesSchema) {
+          writeSchema(Datasets.open(path, Split.TRAIN, chosen).labelled());
+        } else if (definition) {
           DataReport.printDefinition(
               path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out, err);
         } else if (file == null) {
@@ -57,6 +69,44 @@ public final class DataCommand {
         throw UserError.badInput(e, e.getMessage());
       }
       out.flush();
+    }
+
+    private void writeSchema(Dataset data) {
+      if (definition || file != null) {
+        throw UserError.badInput("--write-schema cannot be combined with --definition or --file.");
+      }
+      SchemaInference schema = new SchemaInference(data);
+      DataDefaults.checkCanPublish(path.toString(), data);
+      String lines = schema.missingLines();
+      Path target = schema.file();
+      if (lines.isEmpty()) {
+        out.printf("%s describes every column already.%n", target);
+        return;
+      }
+      UserError.writing(
+          "The schema",
+          target,
+          part -> {
+            Files.writeString(
+                part,
+                Files.exists(target) ? Files.readString(target) + lines : lines.stripLeading());
+            try {
+              var _ = TableOptions.read(part, Optional.empty());
+            } catch (DataFormatException e) {
+              throw UserError.badInput(
+                  e,
+                  "No lines can be added to %s; give each of its keys a line and a value.",
+                  target);
+            }
+          });
+      out.printf(
+          "Wrote the schema to %s, with %s to check.%n",
+          target,
+          Figures.count(lines.lines().filter(line -> line.contains("# check:")).count(), "line"));
+      out.println("It comes from real rows, so read all of it before you share it.");
+      out.printf(
+          "%nAn operator needs only this file:%n  %s run start --schema %s%n",
+          Shell.coppice(), Shell.quoted(target));
     }
 
     private RunDefinition run() {

@@ -13,6 +13,7 @@ import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import io.coppice.service.TopicOptions;
+import java.io.Console;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
@@ -26,6 +27,12 @@ final class RunStartCommand extends Subcommand {
 
   @Option(names = "--run", paramLabel = "ID")
   private String runId;
+
+  @Option(names = "--schema", paramLabel = "FILE")
+  private Path schema;
+
+  @Option(names = "--accept-unprotected")
+  private boolean acceptsUnprotected;
 
   @Option(names = "--data", paramLabel = "PATH")
   private Path data;
@@ -64,6 +71,7 @@ final class RunStartCommand extends Subcommand {
     var options =
         new RunStarter.Options(
             Optional.ofNullable(data),
+            Optional.ofNullable(schema),
             Optional.ofNullable(from),
             Optional.ofNullable(people),
             ifAbsent,
@@ -71,10 +79,21 @@ final class RunStartCommand extends Subcommand {
             spec.root().commandLine().getParseResult().originalArgs());
     Optional<RunDefinition> run =
         new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out, details())
-            .start(overrides);
+            .start(overrides, this::accepts);
     if (run.isPresent()) {
       show(EventLog.of(cluster.config()), run.get());
     }
+  }
+
+  private boolean accepts(String risk) {
+    Console console = System.console();
+    if (acceptsUnprotected || console == null || !console.isTerminal()) {
+      out.println(risk);
+      return acceptsUnprotected;
+    }
+    out.printWarnings(); // they may change the answer
+    out.printf("%n%s%nDo you accept that? [y/N]%n", risk);
+    return String.valueOf(console.readLine()).strip().matches("(?i)y(es)?");
   }
 
   private void show(EventLog log, RunDefinition run) throws InterruptedException {

@@ -9,13 +9,16 @@ import io.coppice.host.HostServices;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.partition.PartitionFile;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.table.SchemaFile;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
@@ -114,12 +117,10 @@ public final class LocalData {
       Dataset own = operatorRows();
       DataSpec all = facts.data().orElseThrow().proposed();
       facts =
-          facts.with(
-              new Facts.Data(
-                  own, UserError.reading("--data", own::spec).with(all.classes(), all.shares())));
+          facts.with(new Facts.Data(own, completed(UserError.reading("--data", own::spec), all)));
       notes.add(
           Diagnostic.info(
-              "As in a coalition, only %,d rows%s stand for the operator's table.",
+              "As in a coalition, only %,d rows%s stand for the operator's table. Its schema lists all columns and categories.",
               own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
     } else if (first.statistics().isPresent()) {
       sums = Optional.of(sumAhead(first.statistics().get()));
@@ -131,6 +132,47 @@ public final class LocalData {
               new Facts.Data(
                   largest(split(first.definition())), facts.data().orElseThrow().proposed()));
     }
+  }
+
+  /**
+   * What a sample suggests, with the classes, categories and further columns that a schema would
+   * list.
+   */
+  private static DataSpec completed(DataSpec sample, DataSpec all) {
+    DataSpec spec =
+        all.withColumns(
+            all.columns().stream()
+                .map(
+                    column ->
+                        column instanceof Feature.Number number
+                            ? sample.columns().stream()
+                                .filter(own -> own.name().equals(column.name()))
+                                .findFirst()
+                                .orElseGet(() -> rangeOf(number))
+                            : column)
+                .toList());
+    return sample.target().map(spec::predicting).orElse(spec);
+  }
+
+  private static Feature rangeOf(Feature.Number column) {
+    return column
+        .ramps()
+        .map(PiecewiseLinearEncoding::knots)
+        .map(
+            knots ->
+                Feature.Number.ofRange(column.name(), knots.getFirst(), knots.getLast())
+                    .withGaps(column.gaps()))
+        .orElse(column);
+  }
+
+  /** Plans from a schema alone, like an operator without rows. */
+  public void startFrom(SchemaFile schema) {
+    facts = facts.with(new Facts.Data(schema.table(), schema.proposal().spec()));
+    sums =
+        RunPlanner.plan(given, facts)
+            .statistics()
+            .filter(_ -> !given.hasDifferentialPrivacy())
+            .map(this::sumAhead);
   }
 
   private Dataset operatorRows() {

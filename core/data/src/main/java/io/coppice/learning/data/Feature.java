@@ -29,6 +29,9 @@ public sealed interface Feature {
   /** Number of inputs that it becomes. */
   int inputs();
 
+  /** Whether it rests on a statement about the column, and not on its figures. */
+  boolean declared();
+
   /** The same column with its numbers as they are. */
   default Feature unscaled() {
     return this;
@@ -56,19 +59,31 @@ public sealed interface Feature {
    *
    * @param deviation above 0
    * @param fill what a missing value counts as; empty for the mean of each input
+   * @param gaps numbers that mean a missing value
+   * @param declared whether only its range is known, which the outer knots give
    */
   record Number(
       String name,
       double mean,
       double deviation,
       OptionalDouble fill,
-      Optional<PiecewiseLinearEncoding> ramps)
+      Optional<PiecewiseLinearEncoding> ramps,
+      List<Double> gaps,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared)
       implements Feature {
+
+    private static final int MAX_GAPS = 1000;
 
     /**
      * @throws IllegalArgumentException if a number is not finite, or the deviation is not above 0
      */
     public Number {
+      gaps = gaps == null ? List.of() : List.copyOf(gaps);
+      checkArgument(
+          gaps.size() <= MAX_GAPS && gaps.stream().allMatch(Double::isFinite),
+          "The gaps of %s must be at most %d numbers.",
+          name,
+          MAX_GAPS);
       checkArgument(
           deviation > 0 && deviation < Double.POSITIVE_INFINITY,
           "%s has deviation %s; it must be above 0.",
@@ -78,6 +93,16 @@ public sealed interface Feature {
           Double.isFinite(mean) && Double.isFinite(fill.orElse(0)),
           "Mean and fill of %s must be finite.",
           name);
+    }
+
+    /** A column without codes for missing values. */
+    public Number(
+        String name,
+        double mean,
+        double deviation,
+        OptionalDouble fill,
+        Optional<PiecewiseLinearEncoding> ramps) {
+      this(name, mean, deviation, fill, ramps, List.of(), false);
     }
 
     /** A column that is one input. */
@@ -92,14 +117,53 @@ public sealed interface Feature {
         @JsonProperty("mean") double mean,
         @JsonProperty("deviation") Double deviation,
         @JsonProperty("fill") OptionalDouble fill,
-        @JsonProperty("ramps") PiecewiseLinearEncoding ramps) {
+        @JsonProperty("ramps") PiecewiseLinearEncoding ramps,
+        @JsonProperty("gaps") List<Double> gaps,
+        @JsonProperty("declared") boolean declared) {
       return new Number(
-          name, mean, deviation == null ? 1 : deviation, fill, Optional.ofNullable(ramps));
+          name,
+          mean,
+          deviation == null ? 1 : deviation,
+          fill,
+          Optional.ofNullable(ramps),
+          gaps,
+          declared);
     }
 
     /** The same column with other ramps, or as one input. */
     public Number with(Optional<PiecewiseLinearEncoding> other) {
-      return new Number(name, mean, deviation, fill, other);
+      return new Number(name, mean, deviation, fill, other, gaps, declared);
+    }
+
+    /**
+     * A column of which only the range is known.
+     *
+     * @throws IllegalArgumentException if float32 cannot resolve that range
+     */
+    public static Number ofRange(String name, double low, double high) {
+      return new Number(
+          name,
+          (low + high) / 2,
+          (high - low) / 4,
+          OptionalDouble.empty(),
+          Optional.of(PiecewiseLinearEncoding.even(low, high)),
+          List.of(),
+          true);
+    }
+
+    /** The same column with other codes for missing values. */
+    public Number withGaps(List<Double> codes) {
+      return new Number(name, mean, deviation, fill, ramps, codes, declared);
+    }
+
+    /** What a cell means: NaN if it is one of the gaps. */
+    public float value(float cell) {
+      for (double code : gaps) {
+        if (cell == (float) code) {
+          return Float.NaN;
+        }
+      }
+      return cell;
     }
 
     @Override
@@ -109,7 +173,7 @@ public sealed interface Feature {
 
     @Override
     public Feature unscaled() {
-      return new Number(name, 0, 1, OptionalDouble.of(filling()));
+      return new Number(name, 0, 1, OptionalDouble.of(filling())).withGaps(gaps);
     }
 
     /** Whether mean and deviation say something about the column. */
@@ -162,8 +226,15 @@ public sealed interface Feature {
   /**
    * A column of words: one input of 0 or 1 for each value, and one more for missing values and all
    * other words.
+   *
+   * @param declared whether statistics must keep it a category, even if its words are many, or look
+   *     like numbers
    */
-  record Category(String name, List<String> values) implements Feature {
+  record Category(
+      String name,
+      List<String> values,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared)
+      implements Feature {
 
     /**
      * @throws IllegalArgumentException if there is no value, or one occurs twice
@@ -174,6 +245,10 @@ public sealed interface Feature {
           !values.isEmpty() && new HashSet<>(values).size() >= values.size(),
           "Category %s needs values, each only once.",
           name);
+    }
+
+    public Category(String name, List<String> values) {
+      this(name, values, false);
     }
 
     @Override

@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.stream.IntStream;
 
 /**
  * The piecewise-linear encoding of a column of numbers (Gorishniy et al., "On Embeddings for
@@ -153,6 +154,15 @@ public record PiecewiseLinearEncoding(
             means,
             Moments.rounded(deviation, 2),
             missing >= RareValueSuppression.MIN_PEOPLE));
+  }
+
+  /** Eight equal ramps, for values that are spread evenly over a range. */
+  static PiecewiseLinearEncoding even(double low, double high) {
+    return new PiecewiseLinearEncoding(
+        IntStream.rangeClosed(0, 8).mapToObj(k -> (low * (8 - k) + high * k) / 8).toList(),
+        IntStream.range(0, 8).mapToObj(k -> (7.5 - k) / 8).toList(),
+        1.1,
+        false);
   }
 
   /** One ramp with the input {@code (value - mean) / deviation}, from about -3 to 3. */

@@ -26,6 +26,11 @@ public record Target(double mean, double deviation, String unit) {
     }
   }
 
+  /** A number of which only the range is known. That range is two deviations to each side. */
+  public static Target ofRange(double low, double high) {
+    return new Target((low + high) / 2, (high - low) / 4, "");
+  }
+
   float scaled(double number) {
     return (float) ((number - mean) / deviation);
   }

@@ -19,11 +19,13 @@ import java.util.List;
 import java.util.OptionalDouble;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
  * The statistics of a table under differential privacy: one histogram for each column with ramps,
- * one for the label, and the number of people. Their cells follow from the operator's table alone.
+ * one for the label, and the number of people. Their cells follow from the operator's schema or
+ * table alone.
  */
 public final class NoisyHistograms {
 
@@ -88,9 +90,19 @@ public final class NoisyHistograms {
     int first = 0;
     for (Feature column : asked.columns()) {
       if (column instanceof Feature.Number number && number.ramps().isPresent()) {
-        columns.add(new Cells(input, first, number.ramps().get().knots()));
+        List<Double> knots = number.ramps().get().knots();
+        columns.add(
+            new Cells(
+                input,
+                first,
+                number.declared()
+                    ? new RangeGrid(
+                        knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity())
+                    : new KnotGrid(knots)));
         first += columns.getLast().length();
-        unscaled.add(new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING)));
+        unscaled.add(
+            new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING))
+                .withGaps(number.gaps()));
       } else {
         unscaled.add(column);
       }
@@ -98,7 +110,28 @@ public final class NoisyHistograms {
     }
     this.raw = asked.withColumns(unscaled);
     this.peopleAt = first;
-    this.target = new Cells(0, first + 1, TARGET_KNOTS);
+    this.target =
+        new Cells(
+            0,
+            first + 1,
+            asked
+                .target()
+                .filter(_ -> isDeclared(asked))
+                .map(NoisyHistograms::rangeOf)
+                .orElseGet(() -> new KnotGrid(TARGET_KNOTS)));
+  }
+
+  /** Whether a question follows from a schema alone. */
+  private static boolean isDeclared(DataSpec spec) {
+    return spec.columns().stream().allMatch(Feature::declared);
+  }
+
+  /** Undoes {@link Target#ofRange}. */
+  private static Grid rangeOf(Target target) {
+    return new RangeGrid(
+        target.mean() - 2 * target.deviation(),
+        target.mean() + 2 * target.deviation(),
+        number -> (number - target.mean()) / target.deviation());
   }
 
   /**
@@ -108,10 +141,17 @@ public final class NoisyHistograms {
    * @throws DataFormatException as {@link ValueGroup#of}
    */
   public static DataSpec question(Dataset table, DataSpec proposed) {
-    List<List<ValueGroup>> groups = ValueGroup.of(table, proposed, false);
+    List<List<ValueGroup>> groups =
+        table.size() == 0 ? List.of() : ValueGroup.of(table, proposed, false);
     List<Feature> finer = new ArrayList<>(proposed.columns());
     for (int c = 0; c < finer.size(); c++) {
-      if (finer.get(c) instanceof Feature.Number number) {
+      if (finer.get(c) instanceof Feature.Category category && table.size() > 0) {
+        finer.set(c, new Feature.Category(category.name(), category.values()));
+      } else if (finer.get(c) instanceof Feature.Number number && number.declared()) {
+        finer.set(
+            c,
+            number.with(number.ramps().map(own -> own.withLinear(proposed.target().isPresent()))));
+      } else if (finer.get(c) instanceof Feature.Number number) {
         SortedMap<Double, Long> counts = new TreeMap<>();
         groups.get(c).stream()
             .filter(group -> Float.isFinite(group.number()))
@@ -158,7 +198,7 @@ public final class NoisyHistograms {
     for (int row = 0; row < rows.size(); row++) {
       rows.copySample(row, inputs, 0);
       for (Cells cells : columns) {
-        sum[cells.of(inputs[cells.input])] += PERSON;
+        sum[cells.of(inputs[cells.input()])] += PERSON;
       }
       sum[peopleAt] += PERSON;
       sum[labelCell(rows, row)] += PERSON;
@@ -183,29 +223,36 @@ public final class NoisyHistograms {
    * @param noise as in the result
    */
   public Result read(long[] total, double deviation, double noise) {
-    double[] counts =
-        Arrays.stream(total).mapToDouble(n -> Math.clamp((double) n / PERSON, 0, 1e9)).toArray();
+    double[] signed =
+        Arrays.stream(total).mapToDouble(n -> Math.clamp((double) n / PERSON, -1e9, 1e9)).toArray();
+    double[] counts = Arrays.stream(signed).map(count -> Math.max(0, count)).toArray();
     double spread = deviation / PERSON;
     long people = Math.max(1, Math.round(counts[peopleAt]));
     int most =
         Math.min(MAX_RAMPS, PiecewiseLinearEncoding.mostRamps(people, asked.columns().size()));
+    Notes notes = new Notes();
+    double many = Math.max(6 * spread, people / 20.0);
     List<Feature> found = new ArrayList<>(asked.columns());
     for (int c = 0, next = 0; c < found.size(); c++) {
       if (found.get(c) instanceof Feature.Number number && number.ramps().isPresent()) {
-        found.set(c, column(number, columns.get(next++), counts, spread, most));
+        columns.get(next).noteOutside(number.name(), signed, many, notes);
+        found.set(c, column(number, columns.get(next++), signed, spread, most));
       }
     }
-    Notes notes = new Notes();
+    if (asked.target().isPresent()) {
+      target.noteOutside(asked.label().orElse("the label"), signed, many, notes);
+    }
     double unknown = counts[length() - 1];
     notes.warnIf(
         unknown > 4 * spread,
         "unknown-classes",
-        "About %,.0f people have no label, or a class that --data lacks, so training skips them.",
-        unknown);
+        "About %,.0f people have no label, or a class that %s lacks, so training skips them.",
+        unknown,
+        isDeclared(asked) ? "the schema" : "--data");
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
         asked.target().isPresent()
-            ? spec.predicting(target(Moments.of(target.values(counts, spread))))
+            ? spec.predicting(target(Moments.of(target.values(signed, spread))))
             : spec.with(asked.classes(), shares(counts, LEARNABLE * noise, notes));
     return new Result(new Proposal(labelled, notes.list()), people, noise);
   }
@@ -216,14 +263,15 @@ public final class NoisyHistograms {
     double missing = counts[cells.of(MISSING)];
     Moments moments = Moments.of(values);
     return new Feature.Number(
-        asked.name(),
-        moments.mean(),
-        moments.deviation(),
-        OptionalDouble.empty(),
-        PiecewiseLinearEncoding.withAtMost(
-                mostRamps, values, missing > 3 * spread ? (long) missing : 0)
-            .or(asked::ramps)
-            .map(own -> own.withLinear(asked.ramps().orElseThrow().linear())));
+            asked.name(),
+            moments.mean(),
+            moments.deviation(),
+            OptionalDouble.empty(),
+            PiecewiseLinearEncoding.withAtMost(
+                    mostRamps, values, missing > 3 * spread ? (long) missing : 0)
+                .or(asked::ramps)
+                .map(own -> own.withLinear(asked.ramps().orElseThrow().linear())))
+        .withGaps(asked.gaps());
   }
 
   private Target target(Moments scaled) {
@@ -254,11 +302,57 @@ public final class NoisyHistograms {
     return Arrays.stream(ofClass).mapToObj(count -> Moments.rounded(count / all, 3)).toList();
   }
 
+  /** The cells of one histogram, without that of missing values. */
+  sealed interface Grid permits KnotGrid, RangeGrid {
+    int length();
+
+    int cell(float value);
+
+    /** People by value, from noisy counts by cell and the deviation of their noise. */
+    SortedMap<Double, Long> values(double[] counts, double spread);
+
+    /** The people outside a declared range. */
+    default double outside(double[] counts) {
+      return 0;
+    }
+  }
+
   /**
-   * The cells of a column: one for each edge, because codes and zeros are frequent, one for each
-   * gap, and the last one for missing values. Edges are the knots, and ever wider steps outside.
+   * A grid for one input, from position {@code first} of the sum on. One more cell counts missing
+   * values.
    */
-  private final class Cells {
+  private record Cells(int input, int first, Grid grid) {
+    int length() {
+      return grid.length() + 1;
+    }
+
+    int of(float value) {
+      return first + (value < MISSING ? grid.cell(value) : grid.length());
+    }
+
+    SortedMap<Double, Long> values(double[] counts, double spread) {
+      return grid.values(own(counts), spread);
+    }
+
+    void noteOutside(String name, double[] counts, double many, Notes notes) {
+      if (grid.outside(own(counts)) > many) {
+        notes.warnItem(
+            "outside-schema",
+            "Many values are outside the schema's range, so check it, the unit and the codes for missing values: %s.",
+            name);
+      }
+    }
+
+    private double[] own(double[] counts) {
+      return Arrays.copyOfRange(counts, first, first + grid.length());
+    }
+  }
+
+  /**
+   * One cell for each edge, because codes and zeros are frequent, and one for each gap. Edges are
+   * the knots, and ever wider steps outside.
+   */
+  private final class KnotGrid implements Grid {
 
     /**
      * Edges on each side, up to 64 times the knots' range. A thin tail shows only in wide cells.
@@ -268,14 +362,10 @@ public final class NoisyHistograms {
     /** The people in a gap are spread over so many values. */
     private static final int PLACES = 4;
 
-    private final int input;
-    private final int first;
     private final double[] edges;
     private final float[] compared;
 
-    Cells(int input, int first, List<Double> knots) {
-      this.input = input;
-      this.first = first;
+    KnotGrid(List<Double> knots) {
       edges = new double[knots.size() + 2 * outer];
       for (int k = 0; k < knots.size(); k++) {
         edges[outer + k] = knots.get(k);
@@ -290,37 +380,36 @@ public final class NoisyHistograms {
       compared = floats(edges.length, e -> edges[e]);
     }
 
-    int length() {
-      return 2 * edges.length;
+    @Override
+    public int length() {
+      return 2 * edges.length - 1;
     }
 
-    /** The place of a value's cell in the sum. */
-    int of(float value) {
-      if (!(value < MISSING)) {
-        return first + length() - 1;
-      }
+    @Override
+    public int cell(float value) {
       int found = Arrays.binarySearch(compared, value + 0f); // not -0
-      return first + Math.clamp(found >= 0 ? 2 * found : -2 * found - 3, 0, length() - 2);
+      return Math.clamp(found >= 0 ? 2 * found : -2 * found - 3, 0, length() - 1);
     }
 
     /** People by value, without the cells that may hold nothing but noise. */
-    SortedMap<Double, Long> values(double[] counts, double spread) {
+    @Override
+    public SortedMap<Double, Long> values(double[] counts, double spread) {
       SortedMap<Double, Long> values = new TreeMap<>();
       int lowest = endOfTail(counts, spread, 2 * outer - 1, -2);
-      int highest = endOfTail(counts, spread, length() - 1 - 2 * outer, 2);
-      for (int cell = 0; cell < length() - 1; cell++) {
+      int highest = endOfTail(counts, spread, length() - 2 * outer, 2);
+      for (int cell = 0; cell < length(); cell++) {
         double low = edges[cell / 2];
         double high = edges[(cell + 1) / 2];
         boolean isEdge = cell % 2 == 0;
-        boolean isInside = cell >= 2 * outer && cell < length() - 1 - 2 * outer;
+        boolean isInside = cell >= 2 * outer && cell < length() - 2 * outer;
         if (isEdge && isInside) {
           values.merge(low, AT_KNOT, Long::sum);
         }
         // Far outside, a false count would ruin the deviation.
         double least =
             spread * (isEdge ? (isInside ? 2 : 5) : cell >= lowest && cell <= highest ? 1 : 5);
-        long each = Math.round(counts[first + cell] / PLACES);
-        for (int place = 0; place < PLACES && each > 0 && counts[first + cell] > least; place++) {
+        long each = Math.round(counts[cell] / PLACES);
+        for (int place = 0; place < PLACES && each > 0 && counts[cell] > least; place++) {
           values.merge(low + (high - low) * (place + 0.5) / PLACES, each, Long::sum);
         }
       }
@@ -335,8 +424,8 @@ public final class NoisyHistograms {
       int end = from - step;
       double excess = 0;
       double largest = 0;
-      for (int cell = from; keepsTails && cell > 0 && cell < length() - 1; cell += step) {
-        excess += counts[first + cell] - 1.3 * spread;
+      for (int cell = from; keepsTails && cell > 0 && cell < length(); cell += step) {
+        excess += Math.max(0, counts[cell]) - 1.3 * spread;
         if (excess > largest) {
           largest = excess;
           end = cell;

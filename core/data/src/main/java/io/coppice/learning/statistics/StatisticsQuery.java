@@ -32,6 +32,9 @@ public record StatisticsQuery(DataSpec spec) {
 
   public static final int ROUNDS = 3;
 
+  /** The values of a category whose words the operator does not tell. */
+  static final List<String> ANY = List.of("*");
+
   /** An agent sends 12 kB for a column of numbers, and 61 kB for one with words. */
   public static final int MAX_COLUMNS = 1000;
 
@@ -40,7 +43,7 @@ public record StatisticsQuery(DataSpec spec) {
 
   /**
    * Asks for all columns of a table that may help, also those that are empty or constant there. It
-   * tells their names and the classes, but no word and no figure.
+   * tells their names and the classes, but no word and no figure of a row.
    *
    * @param proposed what that table suggests by itself
    */
@@ -50,10 +53,12 @@ public record StatisticsQuery(DataSpec spec) {
     for (String name : table.features()) {
       Optional<Feature> used =
           proposed.columns().stream().filter(c -> c.name().equals(name)).findAny();
-      if (used.filter(Feature.Number.class::isInstance).isPresent()) {
-        columns.add(new Feature.Number(name, 0, 1, OptionalDouble.empty()));
-      } else if (used.isPresent() || TableSamples.of(table).orElseThrow().mayHelpElsewhere(name)) {
-        columns.add(new Feature.Category(name, List.of("*")));
+      if (used.orElse(null) instanceof Feature.Number number) {
+        columns.add(new Feature.Number(name, 0, 1, OptionalDouble.empty()).withGaps(number.gaps()));
+      } else if (used.orElse(null) instanceof Feature.Category category && category.declared()) {
+        columns.add(table.size() == 0 ? category : new Feature.Category(name, ANY, true));
+      } else if (used.isPresent() || mayHelpElsewhere(table, name)) {
+        columns.add(new Feature.Category(name, ANY));
         ignored.remove(name);
       }
     }
@@ -62,6 +67,34 @@ public record StatisticsQuery(DataSpec spec) {
         proposed.target().isPresent()
             ? asked.predicting(new Target(0, 1, ""))
             : asked.with(proposed.classes(), List.of()));
+  }
+
+  /**
+   * Whether a column that is of no use in the operator's table or schema may have values at the
+   * partners.
+   */
+  public static boolean mayHelpElsewhere(Dataset table, String column) {
+    return TableSamples.of(table).map(rows -> rows.mayHelpElsewhere(column)).orElse(true);
+  }
+
+  /** The category with a name, if it is declared as one. */
+  static Optional<Feature.Category> declared(DataSpec spec, String name) {
+    return spec.columns().stream()
+        .filter(
+            column ->
+                column.name().equals(name)
+                    && column instanceof Feature.Category own
+                    && own.declared())
+        .map(Feature.Category.class::cast)
+        .findFirst();
+  }
+
+  /** Gaps leave out whole groups, so they single out nobody. */
+  private List<ValueGroup> withoutGaps(int column, List<ValueGroup> groups) {
+    return column < spec.columns().size()
+            && spec.columns().get(column) instanceof Feature.Number number
+        ? groups.stream().filter(group -> !Float.isNaN(number.value(group.number()))).toList()
+        : groups;
   }
 
   /** The number of columns, including the label, which comes last. */
@@ -102,7 +135,7 @@ public record StatisticsQuery(DataSpec spec) {
   public long[] answer(List<List<ValueGroup>> groups, List<long[]> totals) {
     LongBuffer answer = LongBuffer.allocate(length());
     for (int c = 0; c < columns(); c++) {
-      answer.put(histogram(c, totals).count(groups.get(c)));
+      answer.put(histogram(c, totals).count(withoutGaps(c, groups.get(c))));
     }
     long rows =
         groups.stream()
@@ -207,7 +240,10 @@ public record StatisticsQuery(DataSpec spec) {
         throw new DataFormatException(
             "The counts of %s do not add up: an agent or a keeper has sent garbage.", name);
       }
-      all.add(!hasWords(c) || (!isLabel && areNumbers(numbers, texts)) ? numbers : texts);
+      all.add(
+          !hasWords(c) || (!isLabel && declared(spec, name).isEmpty() && areNumbers(numbers, texts))
+              ? numbers
+              : texts);
       if (totals.getFirst()[rowsAt() + 1 + c] != 0) {
         unread.add(name);
       }

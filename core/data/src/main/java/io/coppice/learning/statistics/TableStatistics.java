@@ -11,12 +11,14 @@ import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Target;
+import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -116,7 +118,10 @@ public record TableStatistics(
     if (column.filled() == 0) {
       return Optional.of("no agent has five people with a value");
     }
-    if (column instanceof Distribution.Words words && 2 * words.other() > words.filled()) {
+    if (column instanceof Distribution.Words words
+        && (StatisticsQuery.declared(asked, words.name()).isPresent()
+            ? words.counts().isEmpty()
+            : 2 * words.other() > words.filled())) {
       return Optional.of("its categories are too rare or too many");
     }
     boolean isConstant =
@@ -127,19 +132,45 @@ public record TableStatistics(
     return isConstant ? Optional.of("no agent has five people who differ") : Optional.empty();
   }
 
-  private static Feature feature(Distribution column, int columns) {
+  /** The words that were counted. If a sum had no room for all, also those of the schema. */
+  private Stream<String> categories(Distribution.Words words) {
+    List<String> counted = List.copyOf(words.counts().keySet());
+    List<String> listed =
+        StatisticsQuery.declared(asked, words.name())
+            .map(Feature.Category::values)
+            .filter(
+                values ->
+                    !values.equals(StatisticsQuery.ANY)
+                        && (overflowed.contains(words.name())
+                            || counted.size() >= WordSketch.MAX_PIECES - 1))
+            .orElse(List.of());
+    return Stream.concat(
+        counted.stream(), listed.stream().filter(Predicate.not(new Vocabulary(counted)::contains)));
+  }
+
+  private List<Double> gaps(String name) {
+    return asked.columns().stream()
+        .flatMap(
+            column ->
+                column instanceof Feature.Number number && number.name().equals(name)
+                    ? number.gaps().stream()
+                    : Stream.<Double>empty())
+        .toList();
+  }
+
+  private Feature feature(Distribution column, int columns) {
     return switch (column) {
       case Distribution.Words words ->
           new Feature.Category(
-              words.name(),
-              words.counts().keySet().stream().sorted(Labels.BY_NUMBER_OR_NAME).toList());
+              words.name(), categories(words).sorted(Labels.BY_NUMBER_OR_NAME).toList());
       case Distribution.Numbers numbers ->
           new Feature.Number(
-              numbers.name(),
-              numbers.moments().mean(),
-              numbers.moments().deviation(),
-              OptionalDouble.empty(),
-              PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns));
+                  numbers.name(),
+                  numbers.moments().mean(),
+                  numbers.moments().deviation(),
+                  OptionalDouble.empty(),
+                  PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns))
+              .withGaps(gaps(numbers.name()));
     };
   }
 

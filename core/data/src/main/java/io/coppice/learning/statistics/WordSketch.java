@@ -40,7 +40,7 @@ final class WordSketch {
   private static final byte END = -1;
 
   /** Of one agent. The sum can be read up to about 180 different ones. */
-  private static final int MAX_PIECES = 130;
+  static final int MAX_PIECES = 130;
 
   /** The number of pieces that all agents together may add to a shared sketch. */
   private static final int SHARED_PIECES = 160;

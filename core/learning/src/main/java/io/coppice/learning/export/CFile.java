@@ -160,9 +160,12 @@ public final class CFile {
       switch (feature) {
         case Feature.Number n -> {
           n.encoding().forEach(input -> columns.add(entry(input)));
-          inputs.add(quoted(n.name()) + ": a number; NaN if it is missing");
+          inputs.add(
+              quoted(n.name())
+                  + ": a number; NaN if it is missing"
+                  + (n.gaps().isEmpty() ? "" : ", also instead of " + n.gaps()));
         }
-        case Feature.Category(String name, List<String> words) -> {
+        case Feature.Category(String name, List<String> words, boolean _) -> {
           String list = words.stream().map(CFile::quoted).collect(joining(", "));
           columns.add(group(inputs.size(), words.size(), 0, 0, 0, 1, 0, 0));
           inputs.add(quoted(name) + ": an index into " + group(list) + "; -1 for anything else");

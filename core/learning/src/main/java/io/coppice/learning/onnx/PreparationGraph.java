@@ -130,7 +130,30 @@ public final class PreparationGraph {
     x = node("Div", own + "/scaled", x, values(name + "/divisor", inputs, Feature.Input::divisor));
     x = node("Sub", own + "/centred", x, values(name + "/offset", inputs, Feature.Input::offset));
     String fills = values(name + "/fill", inputs, Feature.Input::missing);
-    return node("Where", own + "/filled", node("IsNaN", own + "/missing", cells), fills, x);
+    return node("Where", own + "/filled", missing(name, cells, columns), fills, x);
+  }
+
+  /** Whether each cell is NaN, or one of its column's gaps. */
+  private String missing(String name, String cells, List<Feature.Number> columns) {
+    String missing = node("IsNaN", PREFIX + name + "/missing", cells);
+    List<List<Double>> gaps =
+        columns.stream()
+            .flatMap(column -> Collections.nCopies(column.inputs(), column.gaps()).stream())
+            .toList();
+    int most = gaps.stream().mapToInt(List::size).max().orElse(0);
+    for (int k = 0; k < most; k++) {
+      int index = k;
+      String gap = name + "/gap" + k;
+      String codes =
+          values(gap, gaps, own -> index < own.size() ? own.get(index).floatValue() : Float.NaN);
+      missing =
+          node(
+              "Or",
+              PREFIX + gap + "/missing",
+              missing,
+              node("Equal", PREFIX + gap + "/found", cells, codes));
+    }
+    return missing;
   }
 
   private String oneHot(String name, List<String> words) {
@@ -186,8 +209,7 @@ public final class PreparationGraph {
   }
 
   /** One value per input, for each row of a sample. */
-  private String values(
-      String name, List<Feature.Input> inputs, Function<Feature.Input, Float> part) {
+  private <T> String values(String name, List<T> inputs, Function<T, Float> part) {
     float[] values = floats(inputs.size(), i -> part.apply(inputs.get(i)));
     return constant(name, values, length == 1 ? List.of(values.length) : List.of(values.length, 1));
   }

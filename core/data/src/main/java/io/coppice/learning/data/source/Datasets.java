@@ -10,6 +10,7 @@ import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.ImageFile;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.partition.HoldOut;
+import io.coppice.learning.data.table.AgreedSchema;
 import io.coppice.learning.data.table.TableOptions;
 import io.coppice.learning.data.table.TableSamples;
 import java.io.IOException;
@@ -113,10 +114,25 @@ public final class Datasets {
    * @param label the column of a table with the classes; empty if nobody has chosen one
    */
   public static Dataset open(Path path, Split split, Optional<String> label) {
+    return read(path, split, folder -> TableOptions.in(folder, label));
+  }
+
+  /**
+   * Reads a partner's training data.
+   *
+   * @param agreed takes the place of all guesses about a table
+   * @throws DataFormatException also if a table does not fit it
+   */
+  public static Dataset openAs(Path path, Optional<AgreedSchema> agreed) {
+    return read(
+        path, Split.TRAIN, folder -> TableOptions.in(folder, Optional.empty()).readingBy(agreed));
+  }
+
+  private static Dataset read(Path path, Split split, Function<Path, TableOptions> options) {
     return reading(
         path,
         () -> {
-          DataSource source = Formats.at(path, folder -> TableOptions.in(folder, label));
+          DataSource source = Formats.at(path, options);
           if (split == Split.TEST) {
             return source.test().orElse(source.train()).get();
           }
@@ -124,7 +140,7 @@ public final class Datasets {
           boolean isLabelOpen =
               TableSamples.of(train).filter(TableSamples::isLabelGuessed).isPresent();
           return isLabelOpen && source.test().isPresent()
-              ? TableSamples.withLabelMissingIn(source.test().get().get(), train)
+              ? TableSamples.withLabelMissingIn(open(path, Split.TEST), train)
               : train;
         });
   }

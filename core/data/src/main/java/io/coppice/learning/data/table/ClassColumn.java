@@ -3,6 +3,7 @@ package io.coppice.learning.data.table;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
@@ -224,6 +225,9 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
     if (table.options().predict().isPresent()) {
       return table.options().predict().get().equals("number");
     }
+    if (label.declared().isPresent()) {
+      return label.isDeclared(ColumnSchema.Kind.NUMBER);
+    }
     boolean areCodes =
         label.areWhole()
             && label.different() <= MAX_NUMBERED
@@ -236,6 +240,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
   /** Says how a label of many numbers is read, and how to get the other reading. */
   void noteGuess(TableOptions options, Labels labels, Notes notes) {
     if (options.predict().isEmpty()
+        && column.orElseThrow().declared().isEmpty()
         && labels.classes().size() > MAX_CLASSES
         && options.ranges().isEmpty()
         && column.orElseThrow().isNumber()) {
@@ -263,7 +268,10 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
     if (isNumber || !column.hasWords()) {
       return Float.isNaN(number) ? "" : String.valueOf(number);
     }
-    return column.text(row);
+    // In an agreed table, one overlong class must not make all rows unusable.
+    return column.agreed().isPresent() && column.text(row).length() > DataSpec.LONGEST_NAME
+        ? ""
+        : column.text(row);
   }
 
   /** The label as a number to predict. Rows without one have no label. */
@@ -287,7 +295,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
     return labels.build().scaledBy(Moments.target(numbers));
   }
 
-  private static String range(float value, List<Double> limits) {
+  static String range(float value, List<Double> limits) {
     if (Float.isNaN(value)) {
       return "";
     }

@@ -2,12 +2,14 @@ package io.coppice.learning.data.table;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.DoublePredicate;
@@ -41,6 +43,8 @@ final class Column {
   private static final Set<Long> USUAL_CODES =
       Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
 
+  private static final String FURTHER_NUMBERS = "(a number)";
+
   private static final int MIN_CODES = 3;
   private static final int MIN_DIFFERENT = 10;
 
@@ -67,6 +71,13 @@ final class Column {
   /** Null until somebody asks, because it depends on all cells. */
   private ColumnRole role;
 
+  private Boolean holdsCodes;
+
+  private Optional<ColumnSchema> declared = Optional.empty();
+  private Optional<AgreedSchema.Guess> agreed = Optional.empty();
+  private MissingValues missingValues = MissingValues.with(List.of());
+  private boolean isKept;
+
   /** Null until somebody asks, too. */
   private Set<Float> codes;
 
@@ -77,6 +88,85 @@ final class Column {
     this.title = name;
     this.name = name;
     this.keepsWords = keepsWords;
+  }
+
+  /** Takes what the owner has stated or agreed to. Call it before the first cell. */
+  void follow(TableOptions options) {
+    declared = options.schema().column(title);
+    agreed = options.guess(title);
+    missingValues = options.missingValues(title);
+    isKept = options.keep().contains(title);
+    if (agreed.isPresent()) {
+      role = agreed.get().role();
+      holdsCodes = agreed.get().codes();
+      keepsWords |= role != ColumnRole.VALUES || agreed.get().kind() != ExpectedSchema.Kind.NUMBERS;
+      if (!agreed.get().words()) {
+        forgetWords();
+      }
+    } else if (options.together().equals(Optional.of(title))) {
+      role = ColumnRole.TOGETHER;
+    } else if (isKept) {
+      role = ColumnRole.VALUES;
+    } else if (declared.isPresent()) {
+      // A schema may be from somebody else, so only 'keep' opens a column such as "patient".
+      ColumnRole stated = declared.get().kind().role;
+      role = ColumnRole.isPerson(title) && stated != ColumnRole.PEOPLE ? null : stated;
+    }
+    keepsWords |=
+        declared
+            .filter(own -> own.kind() == ColumnSchema.Kind.CATEGORY || own.kind().role.isName())
+            .isPresent();
+  }
+
+  Optional<ColumnSchema> declared() {
+    return declared;
+  }
+
+  Optional<AgreedSchema.Guess> agreed() {
+    return agreed;
+  }
+
+  MissingValues missingValues() {
+    return missingValues;
+  }
+
+  boolean isDeclared(ColumnSchema.Kind kind) {
+    return declared.isPresent() && declared.get().kind() == kind;
+  }
+
+  /** Whether it is a category, however many values it has, and even if they look like numbers. */
+  boolean holdsCodes() {
+    if (holdsCodes == null) {
+      holdsCodes =
+          isDeclared(ColumnSchema.Kind.CATEGORY)
+              || (declared.isEmpty()
+                  && hasWords()
+                  && (Codes.areIn(this)
+                      || (isKept && !looksNumeric() && different() > TableReview.MAX_VALUES)));
+    }
+    return holdsCodes;
+  }
+
+  /**
+   * Clips numbers to the declared range, and empties cells with other than the declared values.
+   * Returns how many changed.
+   */
+  int restrict(UnaryOperator<String> translation) {
+    ColumnSchema schema = declared.orElseThrow();
+    Vocabulary listed = new Vocabulary(schema.values().stream().map(translation).toList());
+    int changed = 0;
+    for (int row = 0; row < size; row++) {
+      if (!schema.values().isEmpty() && word(row) != EMPTY && !listed.contains(text(row))) {
+        words[row] = EMPTY;
+        numbers[row] = Float.NaN;
+        missing++;
+        changed++;
+      } else if (Math.abs(schema.clip(numbers[row]) - numbers[row]) > 0) {
+        numbers[row] = schema.clip(numbers[row]);
+        changed++;
+      }
+    }
+    return changed;
   }
 
   /** The column's name in a run's definition. */
@@ -107,6 +197,9 @@ final class Column {
       copy.add(word, word.equals(text(row)) ? numbers[row] : Notation.POINT.number(word));
     }
     copy.name = name;
+    copy.declared = declared;
+    copy.agreed = agreed;
+    copy.missingValues = missingValues;
     copy.role = role();
     copy.original = this;
     return copy;
@@ -154,10 +247,14 @@ final class Column {
     int most = Float.isNaN(number) ? MAX_WORDS : MAX_NUMBERS;
     keepsWords = keepsWords || (id >= most && ColumnRole.mayTellTime(name, dictionary.get(1)));
     if (id == dictionary.size() && id >= most && !keepsWords) {
-      ids = Map.of();
-      words = new int[0];
-      dictionary.clear();
-      return EMPTY;
+      if (agreed.isEmpty()) {
+        forgetWords();
+        return EMPTY;
+      }
+      // One more number must not take the words of all other rows, so further ones share a word.
+      if (!Float.isNaN(number)) {
+        return newWord(FURTHER_NUMBERS, Float.NaN);
+      }
     }
     if (id == dictionary.size()) {
       dictionary.add(word);
@@ -165,6 +262,12 @@ final class Column {
     }
     ids.put(text, id);
     return id;
+  }
+
+  private void forgetWords() {
+    ids = Map.of();
+    words = new int[0];
+    dictionary.clear();
   }
 
   /** Some tools write whole numbers as 3.0. */
@@ -215,6 +318,9 @@ final class Column {
 
   /** Whether most of these rows have a value. Otherwise a single cell may have decided the role. */
   boolean isMostlyFilled(int[] rows) {
+    if (agreed.isPresent()) {
+      return agreed.get().mostlyFilled();
+    }
     return !hasWords()
         || 2 * Arrays.stream(rows).filter(row -> word(row) != EMPTY).count() > rows.length;
   }
@@ -285,6 +391,10 @@ final class Column {
    * are words: {@code <50} and {@code >50} differ.
    */
   boolean isNumber() {
+    return isDeclared(ColumnSchema.Kind.NUMBER) || (looksNumeric() && !holdsCodes());
+  }
+
+  private boolean looksNumeric() {
     int none = range.getCount() == filled() ? 0 : count(MissingValues::isNoNumber);
     return range.getCount() > limits
         && range.getCount() >= CellMarks.NUMBERS * (filled() - none)

@@ -17,7 +17,8 @@ enum ColumnRole {
   THINGS("looks like an identifier"),
   ROWS("numbers the rows"),
   PARTS("marks training and test rows"),
-  DATES("holds dates or times");
+  DATES("holds dates or times"),
+  UNUSED("is unused in the schema");
 
   /** With this many distinct names, a column identifies people, however many rows each has. */
   static final int MANY = 50;
@@ -240,7 +241,9 @@ enum ColumnRole {
     boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
     // One odd name must not turn all others into measurements.
     boolean areWhole = column.areWhole() || (mayName(column.title()) && has(column, "\\d+"));
-    if (column.filled() == 0 || (isNumber && !areWhole && !arePeople)) {
+    if (column.filled() == 0
+        || (column.declared().isEmpty() && column.holdsCodes())
+        || (isNumber && !areWhole && !arePeople)) {
       return VALUES;
     }
     if (title.matches(SPLIT) || has(column, PART)) {

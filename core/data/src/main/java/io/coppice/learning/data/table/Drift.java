@@ -37,7 +37,7 @@ public final class Drift {
 
   public void add(Row row) {
     for (Mean mean : means) {
-      float value = row.cell(mean.trained.name()).number();
+      float value = row.cell(mean.trained).number();
       if (!Float.isNaN(value) && !RowEncoder.isFar(mean.trained, value)) {
         mean.found.accept(value);
       }

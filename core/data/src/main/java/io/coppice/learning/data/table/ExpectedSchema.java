@@ -34,7 +34,7 @@ public final class ExpectedSchema {
   /** With more different numbers, a column holds measurements. */
   private static final int FEW = 20;
 
-  private enum Kind {
+  enum Kind {
     NUMBERS("numbers"),
     WORDS("categories"),
     /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
@@ -106,13 +106,22 @@ public final class ExpectedSchema {
     return label.equals(Optional.of(column));
   }
 
-  private static Kind kind(Column column, int[] rows) {
+  static Kind kind(Column column, int[] rows) {
+    if (column.agreed().isPresent()) {
+      return column.agreed().get().kind();
+    }
+    if (column.isDeclared(ColumnSchema.Kind.NUMBER)
+        || column.isDeclared(ColumnSchema.Kind.CATEGORY)) {
+      return column.isNumber() ? Kind.NUMBERS : Kind.WORDS;
+    }
     double[] numbers = column.numbers(rows);
     long texts = Arrays.stream(rows).filter(column::isText).count();
     if (2 * texts > rows.length) {
       return Kind.WORDS;
     }
-    return numbers.length > texts && Arrays.stream(numbers).distinct().count() > FEW
+    return numbers.length > texts
+            && !column.holdsCodes()
+            && Arrays.stream(numbers).distinct().count() > FEW
         ? Kind.NUMBERS
         : Kind.CODES;
   }
@@ -217,6 +226,12 @@ public final class ExpectedSchema {
                             .orElse(isNeeded(c)))
             .toList();
     for (Feature feature : read) {
+      if (find(feature.name())
+          .flatMap(Column::agreed)
+          .filter(AgreedSchema.Guess::added)
+          .isPresent()) {
+        found.add(new SchemaDifference.NewColumn(feature.name()));
+      }
       find(feature.name())
           .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
           .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));

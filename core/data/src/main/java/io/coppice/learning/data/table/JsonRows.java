@@ -1,6 +1,7 @@
 package io.coppice.learning.data.table;
 
 import com.fasterxml.jackson.core.json.JsonReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -12,6 +13,9 @@ import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notation;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.LineNumberReader;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -21,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.Spliterator;
 import java.util.Spliterators;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -29,8 +34,9 @@ import java.util.stream.StreamSupport;
  * A table as JSON: a list of objects, or one object after the other.
  *
  * @param keys of all objects, in the order of their first occurrence
+ * @param skipsBroken whether a broken one of JSON lines leaves the others usable
  */
-record JsonRows(Path file, List<String> keys) implements Lines {
+record JsonRows(Path file, List<String> keys, boolean skipsBroken) implements Lines {
 
   /** Python writes NaN and Infinity, though JSON has neither. */
   static final ObjectMapper MAPPER =
@@ -45,11 +51,14 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   /**
    * @param isAlone false for one of several files, which may well hold a single record
    */
-  static JsonRows open(Path file, boolean isAlone, Runnable onTombstone) throws IOException {
+  static JsonRows open(Path file, boolean isAlone, Runnable onTombstone, Table table)
+      throws IOException {
     Set<String> keys = new LinkedHashSet<>();
+    boolean skipsBroken = table.options().agreed().isPresent();
     int count = 0;
     boolean hasGroups = false;
-    try (Stream<ObjectNode> rows = rows(file, onTombstone)) {
+    try (Stream<ObjectNode> rows =
+        rows(values(file, skipsBroken, table.brokenRows()::add), file, onTombstone)) {
       for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
         count++;
         hasGroups |= row.valueStream().map(JsonRows::plain).anyMatch(JsonNode::isContainerNode);
@@ -63,7 +72,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
       throw new DataFormatException(
           "%s holds a single object; it must hold a list with an object for each row.", file);
     }
-    return new JsonRows(file, List.copyOf(keys));
+    return new JsonRows(file, List.copyOf(keys), skipsBroken);
   }
 
   /** The values of a row. Those of an object in it are called {@code user.age}. */
@@ -99,11 +108,60 @@ record JsonRows(Path file, List<String> keys) implements Lines {
     return isUnion ? plain(inner) : value;
   }
 
-  private static Stream<ObjectNode> rows(Path file, Runnable onTombstone) throws IOException {
+  private static Stream<JsonNode> values(Path file, boolean skipsBroken, Consumer<String> onBroken)
+      throws IOException {
+    if (skipsBroken && hasLines(file)) {
+      LineNumberReader text = text(file);
+      return text.lines()
+          .filter(line -> !line.isBlank())
+          .<JsonNode>mapMulti(
+              (line, next) ->
+                  parse(line)
+                      .ifPresentOrElse(
+                          next,
+                          () ->
+                              onBroken.accept(
+                                  file.getFileName()
+                                      + ":"
+                                      + text.getLineNumber()
+                                      + " is not a JSON object in UTF-8")))
+          .onClose(() -> Lines.close(text));
+    }
     MappingIterator<JsonNode> values =
         MAPPER.readerFor(JsonNode.class).readValues(DataFiles.open(file));
     return StreamSupport.stream(
             Spliterators.spliteratorUnknownSize(values, Spliterator.ORDERED), false)
+        .onClose(() -> Lines.close(values));
+  }
+
+  /** Some files with such a name spread each object over several lines. */
+  private static boolean hasLines(Path file) throws IOException {
+    try (LineNumberReader text = text(file)) {
+      return file.toString().matches("(?i).*\\.(jsonl|ndjson)(\\.gz)?")
+          && text.lines().anyMatch(line -> line.startsWith("{") && parse(line).isPresent());
+    }
+  }
+
+  /** One character per byte, so that the parser sees the original bytes. */
+  private static LineNumberReader text(Path file) throws IOException {
+    return new LineNumberReader(
+        new InputStreamReader(DataFiles.open(file), StandardCharsets.ISO_8859_1));
+  }
+
+  private static Optional<JsonNode> parse(String line) {
+    try {
+      return Optional.of(
+              MAPPER
+                  .reader(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+                  .readTree(line.getBytes(StandardCharsets.ISO_8859_1)))
+          .filter(row -> row.isObject() || row.isNull());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static Stream<ObjectNode> rows(Stream<JsonNode> values, Path file, Runnable onTombstone) {
+    return values
         .map(ConnectEnvelope::unwrap)
         .filter(
             row -> {
@@ -119,8 +177,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
               }
               throw new DataFormatException(
                   file + " is not a table: it must hold a list of objects with the same keys.");
-            })
-        .onClose(() -> Lines.close(values));
+            });
   }
 
   @Override
@@ -132,7 +189,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   @Override
   public Stream<Line> read() throws IOException {
     int[] number = {0};
-    Stream<ObjectNode> rows = rows(file, () -> {});
+    Stream<ObjectNode> rows = rows(values(file, skipsBroken, _ -> {}), file, () -> {});
     return Stream.concat(
             Stream.of(new Line(0, keys)), rows.map(row -> new Line(++number[0], cells(row))))
         .onClose(rows::close);

@@ -46,9 +46,14 @@ interface Lines {
     return Optional.empty();
   }
 
-  /** Whether commas separate the cells. */
-  default boolean hasCommas() {
-    return false;
+  /** What separates the cells; empty unless the file is text. */
+  default String separator() {
+    return "";
+  }
+
+  /** The name of the character set; empty unless the file is text. */
+  default String encoding() {
+    return "";
   }
 
   /** Reads all lines from the start. The caller closes the stream. */

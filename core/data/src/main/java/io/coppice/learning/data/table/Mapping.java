@@ -309,6 +309,14 @@ final class Mapping {
     table.replace(column, column.translated(translation(pairs)));
   }
 
+  Map<String, String> words(String title) {
+    return words.getOrDefault(name(title), Map.of());
+  }
+
+  UnaryOperator<String> classTranslation() {
+    return translation(classes);
+  }
+
   /** Translates the categories of the column that runs call by this name. */
   UnaryOperator<String> translation(String name) {
     return words.containsKey(name) ? translation(words.get(name)) : UnaryOperator.identity();

@@ -63,4 +63,13 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
     return (isUsual || words.size() > USUAL.size())
         && words.contains(text.toLowerCase(Locale.ROOT));
   }
+
+  /** The numbers, as a model carries them. */
+  List<Double> codes() {
+    return numbers.stream()
+        .filter(Float::isFinite)
+        .sorted()
+        .map(code -> Double.valueOf(code.toString()))
+        .toList();
+  }
 }

@@ -9,8 +9,10 @@ import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.Images;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntToLongFunction;
 import java.util.regex.Pattern;
@@ -38,6 +40,12 @@ public final class NamedPeople extends SampleGroups {
 
   private final Optional<Column> person;
 
+  /**
+   * The rows of each value, in identifiers that were unique when the owner agreed. A value that
+   * repeats now names a person.
+   */
+  private final Map<Column, Map<String, Integer>> laterRepeats = new LinkedHashMap<>();
+
   /** Whether names keep most samples together. Known once there are groups. */
   private boolean areMostlyNamed;
 
@@ -52,7 +60,13 @@ public final class NamedPeople extends SampleGroups {
     this.rows = rows;
 
     this.names = names;
-    this.person = among(names);
+    this.person = table.isPresent() ? table.get().person(names) : among(names);
+    for (Column column : person.isEmpty() ? names : List.<Column>of()) {
+      if (column.agreed().filter(guess -> guess.unique() && !guess.added()).isPresent()
+          && column.different() < column.filled()) {
+        laterRepeats.put(column, column.counts());
+      }
+    }
   }
 
   /** For images whose paths may name people. */
@@ -119,7 +133,9 @@ public final class NamedPeople extends SampleGroups {
 
   @Override
   public long person(int sample) {
-    return hasName(sample) ? name(person.get(), sample) : super.person(sample);
+    return namedBy(sample)
+        .map(column -> name(column, sample))
+        .orElseGet(() -> super.person(sample));
   }
 
   /** Capital letters and zeros in front make no other person. A missing value names nobody. */
@@ -134,11 +150,19 @@ public final class NamedPeople extends SampleGroups {
 
   @Override
   protected boolean isNamed(int sample) {
-    return hasName(sample) || super.isNamed(sample);
+    return namedBy(sample).isPresent() || super.isNamed(sample);
   }
 
-  private boolean hasName(int sample) {
-    return person.isPresent() && !isMissing(person.get().text(rows[sample]));
+  private Optional<Column> namedBy(int sample) {
+    return person
+        .or(
+            () ->
+                laterRepeats.keySet().stream()
+                    .filter(
+                        column ->
+                            laterRepeats.get(column).getOrDefault(column.text(rows[sample]), 0) > 1)
+                    .findFirst())
+        .filter(column -> !isMissing(column.text(rows[sample])));
   }
 
   @Override
@@ -158,6 +182,10 @@ public final class NamedPeople extends SampleGroups {
     if (table.isPresent() && table.get().options().stride() != window) {
       throw new DataFormatException(
           "With privacy.epsilon, windows must not overlap or skip rows; remove 'stride' from data.yaml.");
+    }
+    if (window > 1 && person.isEmpty()) {
+      throw new DataFormatException(
+          "With privacy.epsilon, windows need 'together: COLUMN' in data.yaml, because one more row would shift all later windows.");
     }
     person.ifPresent(
         column -> {

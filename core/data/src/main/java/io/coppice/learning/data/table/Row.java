@@ -1,6 +1,7 @@
 package io.coppice.learning.data.table;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.learning.data.Feature;
 import java.util.List;
 import java.util.Map;
 
@@ -26,7 +27,13 @@ public record Row(
     static final Cell MISSING = new Cell("", Float.NaN);
   }
 
-  Cell cell(String column) {
-    return cells.getOrDefault(column, Cell.MISSING);
+  /** The cell of a column; missing if it has one of the model's codes for that. */
+  Cell cell(Feature column) {
+    Cell cell = cells.getOrDefault(column.name(), Cell.MISSING);
+    return column instanceof Feature.Number number
+            && !Float.isNaN(cell.number())
+            && Float.isNaN(number.value(cell.number()))
+        ? Cell.MISSING
+        : cell;
   }
 }

@@ -46,7 +46,7 @@ public final class RowEncoder {
     for (int i = 0; i < length; i++) {
       int at = 0;
       for (Feature feature : model.columns()) {
-        Cell cell = rows.get(i).cell(feature.name());
+        Cell cell = rows.get(i).cell(feature);
         if (feature instanceof Feature.Category category) {
           int known = categories.get(category.name()).indexOf(cell.text());
           inputs[(at + (known < 0 ? category.values().size() : known)) * length + i] = 1;
@@ -69,7 +69,7 @@ public final class RowEncoder {
     int missing = 0;
     for (Row row : rows) {
       for (Feature feature : model.columns()) {
-        Cell cell = row.cell(feature.name());
+        Cell cell = row.cell(feature);
         boolean isNumber = feature instanceof Feature.Number;
         missing += (isNumber ? Float.isNaN(cell.number()) : cell.text().isEmpty()) ? 1 : 0;
       }
@@ -90,7 +90,7 @@ public final class RowEncoder {
             Diagnostic.warning("missing-fields", "has no field " + DataSpec.listed(row.absent())));
       }
       for (Feature feature : model.columns()) {
-        check(feature, row.cell(feature.name())).ifPresent(warnings::add);
+        check(feature, row.cell(feature)).ifPresent(warnings::add);
       }
     }
     return new ArrayList<>(warnings);

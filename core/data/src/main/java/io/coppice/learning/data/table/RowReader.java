@@ -25,6 +25,10 @@ public final class RowReader {
   private final DataSpec model;
   private final TableOptions options;
   private final MissingValues missingValues;
+
+  /** Of the columns in the schema, by their name in the model. */
+  private final Map<String, MissingValues> missingByColumn = new HashMap<>();
+
   private final Map<String, Feature> exact = new HashMap<>();
   private final Map<String, Feature> alike = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
   private final Map<String, UnaryOperator<String>> translations = new HashMap<>();
@@ -41,6 +45,13 @@ public final class RowReader {
     this.model = model;
     this.options = options;
     missingValues = MissingValues.with(options.gaps());
+    options
+        .schema()
+        .columns()
+        .keySet()
+        .forEach(
+            title ->
+                missingByColumn.put(options.mapping().name(title), options.missingValues(title)));
     for (Feature feature : model.columns()) {
       exact.put(feature.name(), feature);
       alike.putIfAbsent(feature.name(), feature);
@@ -123,7 +134,9 @@ public final class RowReader {
             yield new Cell(Column.plain(text, number), number);
           }
         };
-    if (missingValues.contain(found.text(), found.number())) {
+    if (missingByColumn
+        .getOrDefault(column.name(), missingValues)
+        .contain(found.text(), found.number())) {
       return Cell.MISSING;
     }
     String text = translations.get(column.name()).apply(found.text());

@@ -21,6 +21,8 @@ public sealed interface SchemaDifference {
 
   record CategoriesAsNumbers(String column) implements SchemaDifference {}
 
+  record NewColumn(String column) implements SchemaDifference {}
+
   record FewColumns(int count) implements SchemaDifference {}
 
   /** For the owner; "it" is the run. */
@@ -35,6 +37,8 @@ public sealed interface SchemaDifference {
           "It reads the numbers of %s as categories.".formatted(column);
       case CategoriesAsNumbers(var column) ->
           "It reads the categories of %s as numbers.".formatted(column);
+      case NewColumn(var column) ->
+          "It reads %s, which your table lacked when you agreed.".formatted(column);
       case FewColumns(int count) ->
           "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination."
               .formatted(count);

@@ -59,7 +59,7 @@ public final class SchemaSkew {
               .flatMap(rows -> rows.table().find(feature.name()))
               .filter(own -> own.role() == ColumnRole.VALUES);
       if (column.isPresent()
-          && feature instanceof Feature.Category(String name, List<String> values)) {
+          && feature instanceof Feature.Category(String name, List<String> values, boolean _)) {
         Vocabulary known = new Vocabulary(values);
         int unknown = column.get().count(Predicate.not(known::contains));
         if (unknown > 0 && unknown < FEW_UNKNOWN * column.get().size()) {
@@ -101,7 +101,22 @@ public final class SchemaSkew {
             column.name());
       }
       switch (feature) {
-        case Feature.Number number -> compare(number, column.numbers(table.allRows()), warnings);
+        case Feature.Number number -> {
+          compare(
+              number,
+              Arrays.stream(column.numbers(table.allRows()))
+                  .filter(cell -> !Float.isNaN(number.value((float) cell)))
+                  .toArray(),
+              warnings);
+          if (!table.mapping().isForNewRows()
+              && column.missing() > 0
+              && !number.gaps().containsAll(column.missingValues().codes())) {
+            warnings.warnItem(
+                "unknown-gaps",
+                "The run lacks your codes for missing values in %s. Outside 'coppice predict', give its model NaN instead.",
+                column.name());
+          }
+        }
         case Feature.Category category -> compare(category, column, warnings);
       }
     }
@@ -127,7 +142,7 @@ public final class SchemaSkew {
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
     boolean isSparse = Arrays.stream(usual).filter(x -> x != 0).count() < SPARSE * usual.length;
     double factor = isSparse ? OTHER_UNIT * OTHER_UNIT : OTHER_UNIT;
-    if (run.isScaled() && (ratio >= factor || ratio <= 1 / factor || isFar)) {
+    if (run.isScaled() && !run.declared() && (ratio >= factor || ratio <= 1 / factor || isFar)) {
       warnings.warnItem(
           "mean-skew",
           "These means are far from the run's, so check for another unit or decimal mark: %s.",

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Numbers;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
@@ -42,8 +43,11 @@ public final class Table {
    */
   private record Part(Path file, String place, int start) {}
 
+  /** If a larger share of a column is outside its schema, the schema is probably wrong. */
+  private static final double MANY_OUTSIDE = 0.1;
+
   private final TableOptions options;
-  private final MissingValues missingValues;
+
   private final boolean mayNameImages;
   private final Map<String, Column> columns = new LinkedHashMap<>();
   private final List<Part> parts = new ArrayList<>();
@@ -76,10 +80,12 @@ public final class Table {
   private final Set<String> shortLines = new HashSet<>();
   private Optional<TimeColumn> time = Optional.empty();
   private boolean isReordered;
+  private final Map<String, FileFormat> formats = new LinkedHashMap<>();
+  private final List<String> brokenRows = new ArrayList<>();
 
   Table(TableOptions options, boolean mayNameImages) {
     this.mayNameImages = mayNameImages;
-    this.missingValues = MissingValues.with(options.gaps());
+
     this.options = options;
   }
 
@@ -109,6 +115,16 @@ public final class Table {
   /** The {@linkplain #line lines} of new rows with fewer cells than the header. */
   Set<String> shortLines() {
     return shortLines;
+  }
+
+  /** By the name of the file. Parquet and Avro need none. */
+  Map<String, FileFormat> formats() {
+    return formats;
+  }
+
+  /** Place and fault of each row that does not fit the agreed format. */
+  List<String> brokenRows() {
+    return brokenRows;
   }
 
   List<ImageFile> images() {
@@ -299,9 +315,7 @@ public final class Table {
   private Column newColumn(String name) {
     boolean isChosen = options.together().equals(Optional.of(name));
     Column column = new Column(name, mayNameImages || isChosen || ColumnRole.mayName(name));
-    if (isChosen || options.keep().contains(name)) {
-      column.setRole(isChosen ? ColumnRole.TOGETHER : ColumnRole.VALUES);
-    }
+    column.follow(options);
     return column;
   }
 
@@ -331,6 +345,39 @@ public final class Table {
                     (Column column) -> column.role().isName() ? column.role() : ColumnRole.PEOPLE)
                 .thenComparing(column -> column.different() + column.missing()))
         .toList();
+  }
+
+  /**
+   * The column that names people: the agreed one, or else the best of these {@link #names}.
+   *
+   * @throws DataFormatException if the export lacks the agreed one
+   */
+  Optional<Column> person(List<Column> names) {
+    Optional<AgreedSchema> agreed =
+        options
+            .agreed()
+            .filter(
+                earlier ->
+                    earlier.columns().keySet().stream()
+                        .allMatch(title -> options.guess(title).isPresent()));
+    if (agreed.isEmpty() || options.together().isPresent()) {
+      return NamedPeople.among(names);
+    }
+    return agreed
+        .get()
+        .person()
+        .map(
+            title ->
+                any(title)
+                    .or(
+                        () ->
+                            names.stream()
+                                .filter(column -> column.title().equals(title))
+                                .findFirst())
+                    .orElseThrow(
+                        () ->
+                            AgreedSchema.misfit(
+                                file(), "it lacks " + title + ", which identifies people")));
   }
 
   private void checkHas(Path file, Set<String> names, String name, Path other) {
@@ -363,7 +410,7 @@ public final class Table {
   void add(int position, String text, float number) {
     Column target = targets.get(position);
     String word = Float.isNaN(number) ? Notation.composed(text) : text;
-    boolean isMissing = missingValues.contain(word, number);
+    boolean isMissing = target.missingValues().contain(word, number);
     target.add(isMissing ? "" : word, isMissing || Float.isInfinite(number) ? Float.NaN : number);
   }
 
@@ -442,6 +489,10 @@ public final class Table {
         options.together().stream().toList());
     checkNamed("keep", options.keep());
     mapping().applyTo(this);
+    options.agreed().ifPresent(agreed -> agreed.check(this));
+    if (!mapping().isForNewRows()) {
+      applySchema();
+    }
     findTime();
     if (!images.isEmpty()) {
       return ImageTable.read(this);
@@ -469,6 +520,38 @@ public final class Table {
           file(), rows, columns.size(), options.window());
     }
     return TableSamples.of(this, samples);
+  }
+
+  /** Limits the features to their declared ranges and categories. */
+  private void applySchema() {
+    options.schema().columns().keySet().stream()
+        .filter(title -> !all.containsKey(title) && !mapping().isDeclaredMissing(title))
+        .forEach(
+            title ->
+                notes.warnItem(
+                    "unknown-schema-columns",
+                    "The schema describes columns that the table lacks: %s.",
+                    title));
+    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    for (Column column : columns()) {
+      if (column.declared().filter(own -> own.kind().role == ColumnRole.VALUES).isEmpty()
+          || label.equals(Optional.of(column))) {
+        continue;
+      }
+      int changed =
+          column.role() == ColumnRole.VALUES
+              ? column.restrict(mapping().translation(column.name()))
+              : 0;
+      if (changed > 0) {
+        notes.add(
+            Diagnostic.warningOrInfo(
+                    changed > MANY_OUTSIDE * rows,
+                    "outside-schema",
+                    "Values outside the schema are clipped, or treated as 'other': %s.",
+                    Diagnostic.ITEMS)
+                .withItems(List.of(column.name() + " (" + Numbers.count(changed, "row") + ")")));
+      }
+    }
   }
 
   /** Brings the rows of each time series together, and returns their lengths. */

@@ -125,7 +125,10 @@ record TableInputs(
       for (int i = 0; i < length && wanted.get(f) instanceof Feature.Number number; i++) {
         for (int s = 0; s < samples.length; s++) {
           float cell = columns.get(f).number(starts[samples[s]] + i);
-          values[s] = number.ramps().isPresent() ? cell : encodings.get(f).getFirst().of(cell);
+          values[s] =
+              number.ramps().isPresent()
+                  ? cell
+                  : encodings.get(f).getFirst().of(number.value(cell));
         }
         if (number.ramps().isPresent()) {
           cells.put(position + i, Microaggregation.ofCells(values, persons));
@@ -168,6 +171,7 @@ record TableInputs(
                 .map(sample -> starts[sample])
                 .mapToDouble(columns.get(f)::number)
                 .map(round)
+                .map(cell -> number.value((float) cell))
                 .filter(Double::isFinite)
                 .average()
                 .orElse(number.mean());
@@ -243,7 +247,10 @@ record TableInputs(
         if (encoding != null) {
           DoubleUnaryOperator round =
               rounding.getOrDefault(to - offset + i, DoubleUnaryOperator.identity());
-          float cell = (float) round.applyAsDouble(column.number(starts[sample] + i));
+          // Rounded first, so that the run's gaps cannot split a group of five.
+          float cell =
+              ((Feature.Number) wanted.get(f))
+                  .value((float) round.applyAsDouble(column.number(starts[sample] + i)));
           for (int k = 0; k < encoding.size(); k++) {
             target[to + k * length + i] = encoding.get(k).of(cell);
           }

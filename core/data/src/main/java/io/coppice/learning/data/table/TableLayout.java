@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
@@ -35,7 +36,7 @@ import java.util.stream.Stream;
  */
 record TableLayout(
     Lines lines,
-    Notation notation,
+    FileFormat fileFormat,
     List<String> header,
     List<String> units,
     long skipped,
@@ -124,12 +125,39 @@ record TableLayout(
 
   /** The number in a cell; NaN if it is none. */
   float number(int column, String text) {
-    return notation.number(CellMarks.withoutUnit(text, units.get(column)));
+    return fileFormat.notation().number(CellMarks.withoutUnit(text, units.get(column)));
   }
 
   /** Finds the layout of a file whose cells are known. */
   static TableLayout of(Lines lines, TableOptions options, Notes notes) throws IOException {
     return new Finder(Sample.of(lines), options, notes).find();
+  }
+
+  /** Tells columns of the same name apart. */
+  static List<String> unique(List<String> names, Notes notes) {
+    Set<String> used = new HashSet<>();
+    List<String> unique = new ArrayList<>();
+    for (String name : names) {
+      String free = name;
+      for (int i = 2; !free.isEmpty() && !used.add(free); i++) {
+        free = name + " (" + i + ")";
+      }
+      if (!free.equals(name)) {
+        notes.warnItem(
+            "duplicate-columns",
+            "Some columns have the same name as another one, and were renamed: %s.",
+            free);
+      }
+      unique.add(free);
+    }
+    return unique;
+  }
+
+  static List<String> titles(Line header, int width) {
+    return header.cells().stream()
+        .map(name -> Notation.composed(name).replaceAll("\\s+", " ").strip())
+        .limit(width)
+        .toList();
   }
 
   private static Sample sample(TextFile file, TableOptions options) throws IOException {
@@ -179,6 +207,8 @@ record TableLayout(
     private final CellMarks[] marks;
     private final boolean[] isRepeated;
     private final Set<Long> noRows = new HashSet<>();
+    private final Set<FileFormat.Quirk> quirks = EnumSet.noneOf(FileFormat.Quirk.class);
+    private boolean hasSubheader;
     private List<String> units;
     private Notation notation;
 
@@ -239,7 +269,7 @@ record TableLayout(
             width,
             TableOptions.FILE);
       }
-      List<String> unique = unique(names);
+      List<String> unique = unique(names, notes);
       for (int c = 0; c < marks.length; c++) {
         if (marks[c].isMixed(notation)) {
           notes.warnItem(
@@ -250,8 +280,19 @@ record TableLayout(
       }
       Optional<Long> classLine =
           lines.stream().filter(Finder::hasClasses).map(Line::number).findFirst();
-      return new TableLayout(
-          source, notation, unique, units, isNamed ? named + 1 : top, noRows, classLine);
+      int skipped = isNamed ? named + 1 : top;
+      lines.stream().limit(top + 1L).forEach(line -> quirks.addAll(FileFormat.Quirk.of(line, 0)));
+      FileFormat found =
+          new FileFormat(
+              source.encoding(),
+              source.separator(),
+              notation,
+              isNamed ? named : -1,
+              hasSubheader ? skipped + 1 : skipped,
+              unique,
+              units,
+              quirks);
+      return new TableLayout(source, found, unique, units, skipped, noRows, classLine);
     }
 
     private static boolean hasClasses(Line line) {
@@ -269,6 +310,7 @@ record TableLayout(
         for (Iterator<Line> rest = whole.skip(top + 1L).iterator(); rest.hasNext(); rows++) {
           Line line = rest.next();
           checkQuotes(line);
+          quirks.addAll(FileFormat.Quirk.of(line, line.width() == 0 ? 0 : first.width()));
           boolean isSame = line.cells().equals(first.cells());
           if (isSame) {
             repeated.add(line.number());
@@ -380,6 +422,7 @@ record TableLayout(
         return true;
       }
       noRows.add(line.number());
+      hasSubheader = true;
       notes.warnItem(
           "skipped-subheader",
           "Skipped a line below the header that seems to hold units or further names: %s.",
@@ -402,7 +445,7 @@ record TableLayout(
         }
       }
       // A table with commas between its cells rarely has them as decimal marks.
-      for (int c = 0; c < marks.length && !source.hasCommas(); c++) {
+      for (int c = 0; c < marks.length && !source.separator().equals(","); c++) {
         if (marks[c].doubt().isPresent()) {
           throw new DataFormatException(question(c, marks[c].doubt().get()));
         }
@@ -427,10 +470,7 @@ record TableLayout(
     }
 
     private List<String> names(int line) {
-      return lines.get(line).cells().stream()
-          .map(name -> Notation.composed(name).replaceAll("\\s+", " ").strip())
-          .limit(width)
-          .toList();
+      return titles(lines.get(line), width);
     }
 
     /** The names in a comment above a first line of data. */
@@ -441,26 +481,6 @@ record TableLayout(
       List<String> above = new ArrayList<>(names(top - 1));
       above.set(0, above.getFirst().replaceFirst("^#+\\s*", ""));
       return above.size() == width ? above : List.of();
-    }
-
-    /** Tells columns of the same name apart. */
-    private List<String> unique(List<String> names) {
-      Set<String> used = new HashSet<>();
-      List<String> unique = new ArrayList<>();
-      for (String name : names) {
-        String free = name;
-        for (int i = 2; !free.isEmpty() && !used.add(free); i++) {
-          free = name + " (" + i + ")";
-        }
-        if (!free.equals(name)) {
-          notes.warnItem(
-              "duplicate-columns",
-              "Some columns have the same name as another one, and were renamed: %s.",
-              free);
-        }
-        unique.add(free);
-      }
-      return unique;
     }
   }
 }

@@ -49,6 +49,8 @@ import org.yaml.snakeyaml.reader.UnicodeReader;
  * @param decimal the decimal mark
  * @param header whether the first line names the columns
  * @param mapping from the keys that translate names
+ * @param schema what the owner states about single columns
+ * @param agreed the guesses of an earlier export; no key of the file
  */
 public record TableOptions(
     Optional<String> label,
@@ -65,7 +67,9 @@ public record TableOptions(
     Optional<String> separator,
     Optional<String> decimal,
     Optional<Boolean> header,
-    Mapping mapping) {
+    Mapping mapping,
+    TableSchema schema,
+    Optional<AgreedSchema> agreed) {
 
   static final String FILE = "data.yaml";
 
@@ -76,6 +80,7 @@ public record TableOptions(
   /** Jackson passes null for keys that the file lacks. */
   public TableOptions {
     mapping = Objects.requireNonNullElse(mapping, new Mapping(Path.of(FILE), false));
+    schema = Objects.requireNonNullElse(schema, TableSchema.NONE);
     ignore = all(ignore);
     checkArgument(
         identifier.isEmpty() || together.isEmpty() || together.equals(identifier),
@@ -119,6 +124,44 @@ public record TableOptions(
     return relative(table).getNameCount() > 1 ? mapping.file() : table.resolveSibling(FILE);
   }
 
+  MissingValues missingValues(String title) {
+    return MissingValues.with(
+        Stream.concat(
+                gaps.stream(),
+                schema.column(title).stream().flatMap(column -> column.gaps().stream()))
+            .toList());
+  }
+
+  /** The agreed guesses about a column, unless the owner has changed its options since. */
+  Optional<AgreedSchema.Guess> guess(String title) {
+    return agreed
+        .map(earlier -> earlier.columns().get(title))
+        .filter(guess -> guess.options().equals(about(title)));
+  }
+
+  /**
+   * The options that guesses about a column depend on. Partners store this text, so it must stay.
+   */
+  String about(String title) {
+    return List.of(
+            keep.contains(title),
+            together.equals(Optional.of(title)),
+            schema.column(title).map(column -> column.kind().toString()).orElse(""),
+            decimal.orElse(""),
+            gaps,
+            mapping.words(title))
+        .toString();
+  }
+
+  /** Whether the owner has written anything about a column. */
+  boolean mentions(String title) {
+    return keep.contains(title)
+        || ignore.contains(title)
+        || together.equals(Optional.of(title))
+        || schema.column(title).isPresent()
+        || !mapping.name(title).equals(title);
+  }
+
   Optional<Notation> notation() {
     return decimal.map(mark -> mark.equals(".") ? Notation.POINT : Notation.COMMA);
   }
@@ -130,10 +173,18 @@ public record TableOptions(
    * @throws DataFormatException if the file is malformed
    */
   public static TableOptions in(Path directory, Optional<String> label) {
-    Path file = directory.resolve(FILE);
+    return read(directory.resolve(FILE), label);
+  }
+
+  /** As {@link #in}, for a file of any name. */
+  public static TableOptions read(Path file, Optional<String> label) {
     try (InputStream in =
         Files.exists(file) ? Files.newInputStream(file) : InputStream.nullInputStream()) {
       Node document = new Yaml(PlainYaml.options()).compose(new UnicodeReader(in));
+      TableSchema schema =
+          document instanceof MappingNode keys
+              ? TableSchema.takeFrom(keys, file)
+              : TableSchema.NONE;
       Mapping mapping =
           document instanceof MappingNode keys
               ? Mapping.takeFrom(keys, file)
@@ -147,7 +198,7 @@ public record TableOptions(
       label.ifPresent(name -> entries.put("label", name));
       return MAPPER
           .readValue(Notation.composed(entries.toString()), TableOptions.class)
-          .with(mapping);
+          .with(mapping, schema, Optional.empty());
     } catch (DataFormatException e) {
       throw e;
     } catch (JsonMappingException e) {
@@ -175,7 +226,12 @@ public record TableOptions(
     }
   }
 
-  private TableOptions with(Mapping names) {
+  /** The same options, for a later export of a table whose owner has agreed. */
+  public TableOptions readingBy(Optional<AgreedSchema> earlier) {
+    return with(mapping, schema, earlier);
+  }
+
+  private TableOptions with(Mapping names, TableSchema columns, Optional<AgreedSchema> earlier) {
     return new TableOptions(
         label,
         predict,
@@ -191,7 +247,9 @@ public record TableOptions(
         separator,
         decimal,
         header,
-        names);
+        names,
+        columns,
+        earlier);
   }
 
   /** Whether a directory has a mapping. Other tools have files of the same name. */
@@ -219,7 +277,9 @@ public record TableOptions(
             .map(folder -> in(folder, Optional.empty()))
             .orElse(own);
     boolean hasFile = Files.exists(directory.resolve(FILE));
-    boolean onlyMaps = !own.mapping.isEmpty() && own.equals(DEFAULTS.with(own.mapping));
+    boolean onlyMaps =
+        !own.mapping.isEmpty()
+            && own.equals(DEFAULTS.with(own.mapping, TableSchema.NONE, Optional.empty()));
     TableOptions cells = hasFile && !onlyMaps ? own : trained;
     Mapping mapping =
         trained.mapping.forNewRows(own.mapping, (hasFile ? own : trained).mapping.file());
@@ -240,7 +300,9 @@ public record TableOptions(
         own.separator,
         own.decimal,
         own.header,
-        mapping);
+        mapping,
+        cells.schema,
+        Optional.empty());
   }
 
   private static String problem(JsonMappingException wrong) {
@@ -248,11 +310,11 @@ public record TableOptions(
       return wrong.getCause().getMessage();
     }
     String key = wrong.getPath().getFirst().getFieldName();
-    return wrong instanceof UnrecognizedPropertyException || key.equals("mapping")
+    return wrong instanceof UnrecognizedPropertyException || key.matches("mapping|agreed")
         ? format(
             "There is no option %s; choose from label, ignore, together, identifier, keep, window,"
                 + " stride, gaps, predict, ranges, encoding, separator, decimal, header, columns,"
-                + " words, classes, missing.",
+                + " words, classes, missing, schema, origin.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
   }

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -41,14 +42,14 @@ public final class TableReader {
    */
   public static Table read(List<Path> files, TableOptions options, boolean mayNameImages) {
     Table table = new Table(options, mayNameImages);
-    List<String> fields = fields(files, options, table.notes());
+    List<String> fields = fields(files, table);
     for (Path file : files) {
       if (file.toString().matches("(?i).*\\.parquet")) {
         ParquetReader.read(file, options, table);
       } else if (file.toString().matches(AVRO)) {
         AvroRows.read(file, fields, table);
       } else {
-        read(file, fields, options, table);
+        read(file, fields, table);
       }
     }
     files.stream()
@@ -68,7 +69,9 @@ public final class TableReader {
   }
 
   /** The fields of all JSON and Avro files. Producers omit nulls, and schemas evolve. */
-  private static List<String> fields(List<Path> files, TableOptions options, Notes notes) {
+  private static List<String> fields(List<Path> files, Table table) {
+    TableOptions options = table.options();
+    Notes notes = table.notes();
     List<Set<String>> byFile = new ArrayList<>();
     for (Path file : files) {
       try {
@@ -77,7 +80,8 @@ public final class TableReader {
           byFile.add(new LinkedHashSet<>(AvroRows.columns(file, onTombstone)));
         } else if (file.toString().matches(JSON)) {
           byFile.add(
-              new LinkedHashSet<>(JsonRows.open(file, files.size() == 1, onTombstone).keys()));
+              new LinkedHashSet<>(
+                  JsonRows.open(file, files.size() == 1, onTombstone, table).keys()));
         }
       } catch (IOException e) {
         throw DataFormatException.unreadable(file.toString(), e);
@@ -96,12 +100,10 @@ public final class TableReader {
     return all;
   }
 
-  private static void read(Path file, List<String> fields, TableOptions options, Table table) {
+  private static void read(Path file, List<String> fields, Table table) {
     try {
-      TableLayout layout =
-          file.toString().matches(JSON)
-              ? TableLayout.of(new JsonRows(file, fields), options, table.notes())
-              : layout(file, options, table.notes());
+      TableLayout layout = layout(file, fields, table);
+      table.formats().put(file.getFileName().toString(), layout.fileFormat());
       table.begin(file, file + ":", layout.header());
       layout.classLine().ifPresent(line -> table.classLines().add(file + ":" + line));
       List<Long> empty = new ArrayList<>();
@@ -125,12 +127,35 @@ public final class TableReader {
     }
   }
 
-  private static TableLayout layout(Path file, TableOptions options, Notes notes)
+  /** The agreed layout, or else a guess. */
+  private static TableLayout layout(Path file, List<String> fields, Table table)
       throws IOException {
-    return ExcelSheet.isOne(file)
-        ? TableLayout.of(ExcelSheet.first(file, notes), options, notes)
+    TableOptions options = table.options();
+    Optional<Lines> cells =
+        file.toString().matches(JSON)
+            ? Optional.of(new JsonRows(file, fields, options.agreed().isPresent()))
+            : ExcelSheet.isOne(file)
+                ? Optional.of(ExcelSheet.first(file, table.notes()))
+                : Optional.empty();
+    List<FileFormat> agreed =
+        options.agreed().stream()
+            .flatMap(schema -> schema.formatsFor(file).stream())
+            .filter(format -> format.hasText() == cells.isEmpty() && format.agreesWith(options))
+            .toList();
+    for (FileFormat format : agreed) {
+      Optional<TableLayout> layout =
+          format.layout(cells.orElseGet(() -> format.lines(file)), table);
+      if (layout.isPresent()) {
+        return layout.get();
+      }
+    }
+    if (!agreed.isEmpty()) {
+      throw AgreedSchema.misfit(file, "it has another header, separator or encoding");
+    }
+    return cells.isPresent()
+        ? TableLayout.of(cells.get(), options, table.notes())
         : TableLayout.of(
-            TextFile.open(file, options.encoding().map(Charset::forName)), options, notes);
+            TextFile.open(file, options.encoding().map(Charset::forName)), options, table.notes());
   }
 
   /** The parser wraps every failure, and says in which line its row starts. */

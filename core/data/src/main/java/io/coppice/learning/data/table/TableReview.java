@@ -46,7 +46,10 @@ final class TableReview {
   /** Rarer words may name a person. */
   private static final int MIN_ROWS = RareValueSuppression.MIN_PEOPLE;
 
-  private static final int MAX_VALUES = 100;
+  static final int MAX_VALUES = 100;
+
+  /** Of a column of codes; each becomes an input. */
+  private static final int MAX_CODES = 300;
 
   /** More values that look like numbers with a decimal comma are hardly categories. */
   private static final int MAX_NUMERALS = 20;
@@ -102,7 +105,15 @@ final class TableReview {
 
     for (String name : names) {
       Column column = samples.table().find(name).orElseThrow();
-      unusable(column).ifPresentOrElse(reason -> ignore(column, reason), () -> use(column));
+      Optional<String> unusable = unusable(column);
+      Optional<ColumnSchema> stated =
+          column.declared().filter(own -> own.isComplete() && column.role() == ColumnRole.VALUES);
+      if (stated.isPresent()
+          && (unusable.isPresent() || !column.isNumber() || column.different() < 2)) {
+        features.add(stated.get().feature(column.title(), samples.table().options()));
+      } else {
+        unusable.ifPresentOrElse(reason -> ignore(column, reason), () -> use(column));
+      }
     }
     if (features.isEmpty()) {
       throw new DataFormatException(
@@ -153,6 +164,7 @@ final class TableReview {
       return varies ? Optional.empty() : Optional.of("too few people differ from the others");
     }
     if (different > MAX_NUMERALS
+        && !column.holdsCodes()
         && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
       return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
     }
@@ -176,13 +188,14 @@ final class TableReview {
     boolean areFew =
         column.different() <= MAX_VALUES && MIN_ROWS * column.different() <= column.filled();
     return areFew
+        || column.holdsCodes()
         || (column.range().getCount() == 0
             && frequent.size() <= MAX_VALUES
             && 2 * column.count(new Vocabulary(frequent)::contains) > column.filled());
   }
 
   /** The words that may be in a definition, in their usual order and most frequent spelling. */
-  private List<String> frequent(Column column) {
+  List<String> frequent(Column column) {
     Map<String, Integer> counts = countPeople(column);
     return counts.keySet().stream()
         .filter(word -> counts.get(word) >= MIN_ROWS)
@@ -194,6 +207,9 @@ final class TableReview {
                 BinaryOperator.maxBy(Comparator.comparing(counts::get))))
         .values()
         .stream()
+        .sorted(
+            Comparator.comparing((String word) -> -counts.get(word)).thenComparing(word -> word))
+        .limit(column.holdsCodes() ? MAX_CODES : Long.MAX_VALUE)
         .sorted(Labels.BY_NUMBER_OR_NAME)
         .toList();
   }
@@ -213,7 +229,12 @@ final class TableReview {
   private void ignore(Column column, String reason) {
     ignored.add(column.name());
     reasons.add(column.name() + " (" + reason + ")");
-    if (column.different() <= 1 || column.role() == ColumnRole.TOGETHER) { // nothing is lost
+    if (column.different() <= 1
+        || column.role() == ColumnRole.TOGETHER
+        || column
+            .declared()
+            .filter(own -> own.kind().role != ColumnRole.VALUES)
+            .isPresent()) { // nothing is lost
       notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
     } else if (ColumnRole.namesSites(column)) {
       notes.addItem("These columns name sites, so they are no features: %s.", column.name());
@@ -232,7 +253,13 @@ final class TableReview {
     boolean isNumber = column.isNumber() && column.different() > 1;
     long numbers = column.range().getCount();
     List<String> words = isNumber ? List.of() : frequent(column);
-    features.add(isNumber ? number(column) : new Feature.Category(column.name(), words));
+    features.add(
+        isNumber
+            ? number(column).withGaps(column.missingValues().codes())
+            : new Feature.Category(column.name(), words, column.holdsCodes()));
+    if (column.holdsCodes() && column.declared().isEmpty()) {
+      notes.addItem("These columns seem to hold codes, so they are categories: %s.", column.name());
+    }
     int rare = isNumber ? 0 : column.count(Predicate.not(new Vocabulary(words)::contains));
     if (rare > 0) {
       notes.addItem(
@@ -289,7 +316,7 @@ final class TableReview {
         : Moments.withoutWild(Arrays.stream(rows).mapToDouble(column::number).toArray(), persons);
   }
 
-  private Feature number(Column column) {
+  private Feature.Number number(Column column) {
     double[] usual = usual(column);
     int far = column.numbers(rows).length - usual.length;
     if (far > 0) {

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import de.siegmar.fastcsv.reader.CsvParseException;
 import de.siegmar.fastcsv.reader.CsvReader;
 import de.siegmar.fastcsv.reader.CsvRecord;
 import io.coppice.learning.data.DataFiles;
@@ -8,12 +9,14 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
+import java.io.LineNumberReader;
 import java.io.Reader;
 import java.io.Writer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -111,6 +114,20 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
 
   /** Its lines, cut by a separator; a blank means any number of them. Empty lines are left out. */
   Lines lines(char separator) {
+    return lines(separator, true);
+  }
+
+  /**
+   * @param spansLines false to parse each line alone. A cell whose quotation mark stays open then
+   *     ends with a line break
+   */
+  Lines lines(char separator, boolean spansLines) {
+    var parser =
+        CsvReader.builder()
+            .fieldSeparator(separator)
+            .allowExtraFields(true)
+            .allowMissingFields(true)
+            .allowExtraCharsAfterClosingQuote(true);
     return new Lines() {
       @Override
       public Path file() {
@@ -118,22 +135,41 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
       }
 
       @Override
-      public boolean hasCommas() {
-        return separator == ',';
+      public String separator() {
+        return String.valueOf(separator);
+      }
+
+      @Override
+      public String encoding() {
+        return charset.name();
       }
 
       @Override
       public Stream<Line> read() throws IOException {
-        CsvReader<CsvRecord> records =
-            CsvReader.builder()
-                .fieldSeparator(separator)
-                .allowExtraFields(true)
-                .allowMissingFields(true)
-                .allowExtraCharsAfterClosingQuote(true)
-                .ofCsvRecord(separator == BLANK ? new SingleBlanks(text()) : text());
-        return records.stream()
-            .map(record -> new Line(record.getStartingLineNumber(), record.getFields()))
-            .onClose(() -> Lines.close(records));
+        Reader text = separator == BLANK ? new SingleBlanks(text()) : text();
+        Stream<Line> lines =
+            spansLines
+                ? parser.ofCsvRecord(text).stream()
+                    .map(record -> new Line(record.getStartingLineNumber(), record.getFields()))
+                : eachAlone(new LineNumberReader(text));
+        return lines.onClose(() -> Lines.close(text));
+      }
+
+      private Stream<Line> eachAlone(LineNumberReader text) {
+        return text.lines()
+            .filter(line -> !line.isEmpty())
+            .map(line -> new Line(text.getLineNumber(), cells(line)));
+      }
+
+      private List<String> cells(String line) {
+        try {
+          return parser.ofCsvRecord(line + "\n").stream()
+              .map(CsvRecord::getFields)
+              .findFirst()
+              .orElse(List.of());
+        } catch (CsvParseException e) {
+          return List.of("\"\n");
+        }
       }
     };
   }

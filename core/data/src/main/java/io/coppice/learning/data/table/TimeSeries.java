@@ -40,8 +40,8 @@ final class TimeSeries {
     ClassColumn label = ClassColumn.of(table, Optional.empty());
     List<Column> names = table.names(label);
     // People first. Otherwise one person's rows would shift the windows of all others.
-    Stream.concat(NamedPeople.among(names).stream(), names.reversed().stream())
-        .filter(column -> areLong(by(column)))
+    Stream.concat(table.person(names).stream(), names.reversed().stream())
+        .filter(column -> column.role() == ColumnRole.TOGETHER || areLong(by(column)))
         .findFirst()
         .ifPresent(this::divideBy);
     table

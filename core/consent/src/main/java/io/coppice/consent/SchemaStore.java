@@ -1,0 +1,83 @@
+package io.coppice.consent;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.coppice.common.Diagnostic;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.table.AgreedSchema;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads a partner's data by its {@link AgreedSchema}, and keeps that in its directory. */
+public record SchemaStore(PartnerHome home) {
+
+  private static final ObjectMapper JSON =
+      new ObjectMapper()
+          .registerModule(new Jdk8Module())
+          .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES);
+
+  /**
+   * Reads the data of an owner whose options stand for its consent. The first reading fixes the
+   * schema.
+   *
+   * @throws DataFormatException if the data have mistakes, or do not fit that schema
+   */
+  public Dataset readAgreed(Path path) {
+    return read(path, stored(), true);
+  }
+
+  /**
+   * For an owner who is asked. Until its consent, each reading guesses again; until its first
+   * training, it is shown new columns.
+   */
+  Dataset readAsked(Path path) {
+    return read(
+        path,
+        home.hasConsented() ? stored() : Optional.empty(),
+        !ConsentStore.preprocessing(home).isFirstOpen());
+  }
+
+  private Dataset read(Path path, Optional<AgreedSchema> before, boolean marksAdded) {
+    Dataset data = Datasets.openAs(path, before);
+    Optional<AgreedSchema> found = AgreedSchema.of(data, marksAdded);
+    if (found.isEmpty()) {
+      return data;
+    }
+    List<String> added = found.get().added();
+    if (!added.equals(before.map(AgreedSchema::added).orElse(List.of()))) {
+      data = Datasets.openAs(path, found); // so that the columns know it
+    }
+    if (!found.equals(before)) {
+      home.subdirectory("");
+      home.write(AgreedSchema.FILE, JSON.valueToTree(found.get()).toPrettyString() + "\n");
+    }
+    return added.isEmpty()
+        ? data
+        : data.noting(
+            List.of(
+                Diagnostic.warning(
+                        "new-columns",
+                        "These columns are new, so a run needs your consent to read them: %s. To allow that now, or if one identifies people, name it in data.yaml.",
+                        Diagnostic.ITEMS)
+                    .withItems(added)));
+  }
+
+  private Optional<AgreedSchema> stored() {
+    String json = String.join("\n", home.lines(AgreedSchema.FILE));
+    try {
+      return json.isEmpty()
+          ? Optional.empty()
+          : Optional.ofNullable(JSON.readValue(json, AgreedSchema.class));
+    } catch (JsonProcessingException e) {
+      throw new DataFormatException(
+          e,
+          "%s is damaged. Restore it, or delete it; then the schema is guessed again.",
+          home.file(AgreedSchema.FILE));
+    }
+  }
+}

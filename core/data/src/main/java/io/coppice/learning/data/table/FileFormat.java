@@ -1,0 +1,136 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.table.Lines.Line;
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * What {@link TableLayout} has guessed about a file. Later exports are read by it, so that no row
+ * decides how another one is read.
+ *
+ * @param encoding empty unless the file is text, like the separator
+ * @param headerAt lines above the header; -1 without one
+ * @param dataAt lines above the first row
+ * @param units one for each title
+ * @param quirks that the file had. Any other one makes a row broken
+ */
+record FileFormat(
+    String encoding,
+    String separator,
+    Notation notation,
+    int headerAt,
+    int dataAt,
+    List<String> titles,
+    List<String> units,
+    Set<Quirk> quirks) {
+
+  /** Something that is normal in some text files, and a sign of damage in others. */
+  enum Quirk {
+    LINE_BREAK("a quotation mark that its line does not close"),
+    UNDECODABLE("another encoding"),
+    SHORT("too few cells");
+
+    private final String text;
+
+    Quirk(String text) {
+      this.text = text;
+    }
+
+    static Set<Quirk> of(Line line, int width) {
+      Set<Quirk> found =
+          line.cells().size() < width ? EnumSet.of(SHORT) : EnumSet.noneOf(Quirk.class);
+      for (String cell : line.cells()) {
+        if (cell.indexOf('\n') >= 0 || cell.indexOf('\r') >= 0) {
+          found.add(LINE_BREAK);
+        }
+        if (cell.indexOf('\uFFFD') >= 0) {
+          found.add(UNDECODABLE);
+        }
+      }
+      return found;
+    }
+  }
+
+  boolean hasText() {
+    return !separator.isEmpty();
+  }
+
+  boolean hasHeader() {
+    return headerAt >= 0;
+  }
+
+  /** False if the owner has corrected one of these guesses since. */
+  boolean agreesWith(TableOptions options) {
+    return options.notation().orElse(notation) == notation
+        && options.header().orElse(hasHeader()) == hasHeader()
+        && (!hasText()
+            || (options.separator().orElse(separator).equals(separator)
+                && Charset.forName(options.encoding().orElse(encoding)).name().equals(encoding)));
+  }
+
+  /**
+   * The lines of a text file. A stray quotation mark cannot swallow the rows below it, unless cells
+   * may span lines.
+   */
+  Lines lines(Path file) {
+    return new TextFile(file, Charset.forName(encoding), false)
+        .lines(separator.charAt(0), quirks.contains(Quirk.LINE_BREAK));
+  }
+
+  /**
+   * The layout of an export; empty if its header has none of the titles. Broken rows are reported
+   * to the table.
+   */
+  Optional<TableLayout> layout(Lines source, Table table) throws IOException {
+    try (Stream<Line> all = source.read()) {
+      Iterator<Line> lines = all.skip(hasHeader() ? headerAt : dataAt).iterator();
+      Line head = hasHeader() && lines.hasNext() ? lines.next() : new Line(0, titles);
+      List<String> header =
+          TableLayout.unique(TableLayout.titles(head, head.width()), table.notes());
+      if (Collections.disjoint(header, titles)) {
+        return Optional.empty();
+      }
+      int skipped = hasHeader() ? headerAt + 1 : dataAt;
+      Set<Long> noRows = new HashSet<>();
+      for (long at = skipped; lines.hasNext(); at++) {
+        Line line = lines.next();
+        boolean isNoData = at < dataAt || line.cells().equals(head.cells());
+        Optional<String> fault =
+            isNoData || line.width() == 0 ? Optional.empty() : fault(line, header.size());
+        fault.ifPresent(
+            why ->
+                table
+                    .brokenRows()
+                    .add(source.file().getFileName() + ":" + line.number() + " has " + why));
+        if (isNoData || fault.isPresent()) {
+          noRows.add(line.number());
+        }
+      }
+      List<String> own =
+          header.stream()
+              .map(title -> titles.contains(title) ? units.get(titles.indexOf(title)) : "")
+              .toList();
+      return Optional.of(
+          new TableLayout(source, this, header, own, skipped, noRows, Optional.empty()));
+    }
+  }
+
+  private Optional<String> fault(Line line, int width) {
+    return line.width() > width
+        ? Optional.of("too many cells")
+        : Quirk.of(line, width).stream()
+            .filter(quirk -> hasText() && !quirks.contains(quirk))
+            .map(quirk -> quirk.text)
+            .findFirst();
+  }
+}

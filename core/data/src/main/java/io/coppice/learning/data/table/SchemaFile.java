@@ -1,0 +1,137 @@
+package io.coppice.learning.data.table;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.Samples;
+import io.coppice.learning.data.Target;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * A {@value TableOptions#FILE} without its table: all that an operator needs to start a run.
+ *
+ * @param proposal the preprocessing, before the partners' statistics refine it
+ * @param table has the columns and the shape of the samples, but no rows
+ * @param isFromRows whether ranges and categories were taken from real rows
+ */
+public record SchemaFile(Proposal proposal, Dataset table, boolean isFromRows) {
+
+  private record NoRows(List<String> features) implements Samples {
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      throw new IndexOutOfBoundsException("A schema has no rows.");
+    }
+  }
+
+  /**
+   * Reads a schema.
+   *
+   * @param label a column that somebody has chosen; it counts more than the file's
+   * @throws DataFormatException if the file is malformed, or describes no label or no feature
+   */
+  public static SchemaFile read(Path file, Optional<String> label) {
+    if (!Files.isRegularFile(file)) {
+      throw DataFormatException.missing(file.toString(), "file");
+    }
+    TableOptions options = TableOptions.read(file, label);
+    try {
+      return of(options);
+    } catch (IllegalArgumentException e) {
+      throw new DataFormatException(e, "%s: %s", file, e.getMessage());
+    }
+  }
+
+  private static SchemaFile of(TableOptions options) {
+    Map<String, ColumnSchema> columns = new LinkedHashMap<>(options.schema().columns());
+    checkArgument(
+        !columns.isEmpty(),
+        "The key 'schema' is missing; 'coppice data check TABLE --write-schema' adds it.");
+    String label =
+        options.label().map(List::of).orElse(ClassColumn.USUAL).stream()
+            .flatMap(
+                name ->
+                    columns.keySet().stream()
+                        .filter(
+                            title ->
+                                name.equalsIgnoreCase(title)
+                                    || name.equalsIgnoreCase(options.mapping().name(title))))
+            .findFirst()
+            .orElseThrow(
+                () ->
+                    new IllegalArgumentException(
+                        "'label: COLUMN' must name a column of the schema."));
+    ColumnSchema outcome = columns.remove(label);
+    columns
+        .keySet()
+        .removeIf(
+            title ->
+                options.ignore().contains(title) || options.together().equals(Optional.of(title)));
+    columns.values().removeIf(column -> column.kind().role != ColumnRole.VALUES);
+
+    List<Feature> features = new ArrayList<>();
+    List<String> open = new ArrayList<>();
+    columns.forEach(
+        (title, column) -> {
+          if (column.isComplete()) {
+            features.add(column.feature(title, options));
+          } else {
+            open.add(options.mapping().name(title));
+          }
+        });
+    checkArgument(!features.isEmpty(), "No feature has a 'range' or 'values'.");
+    DataSpec spec =
+        labelled(
+            DataSpec.ofColumns(Optional.of(options.mapping().name(label)), features, open),
+            outcome,
+            options);
+
+    Notes notes = new Notes();
+    notes.warnIf(
+        spec.target().isPresent() && !options.missingValues(label).codes().isEmpty(),
+        "label-gaps",
+        "A run does not pass on the label's codes for missing values. If %s has any, each partner needs them in its own data.yaml.",
+        label);
+    List<String> names = columns.keySet().stream().map(options.mapping()::name).toList();
+    Dataset table =
+        new Dataset(
+            new Dataset.Shape(names.size(), 1, options.window(), spec.outputs()),
+            new NoRows(names),
+            Labels.numbered("", new int[0], spec.outputs()));
+    return new SchemaFile(
+        new Proposal(spec, notes.list()),
+        spec.target().map(table::predicting).orElse(table),
+        options.schema().isFromRows());
+  }
+
+  private static DataSpec labelled(DataSpec spec, ColumnSchema label, TableOptions options) {
+    if (!label.range().isEmpty() && options.ranges().isEmpty()) {
+      return spec.predicting(Target.ofRange(label.range().getFirst(), label.range().getLast()));
+    }
+    Stream<String> names =
+        options.ranges().isEmpty()
+            ? label.values().stream()
+                .map(options.mapping().translation(spec.label().orElseThrow()))
+                .map(options.mapping().classTranslation())
+            : Stream.concat(Stream.of(Double.NEGATIVE_INFINITY), options.ranges().stream())
+                .map(limit -> ClassColumn.range(limit.floatValue(), options.ranges()));
+    List<String> classes = names.distinct().sorted(Labels.BY_NUMBER_OR_NAME).toList();
+    checkArgument(
+        classes.size() > 1,
+        "The label %s needs a 'range', or at least two 'values'.",
+        spec.label().orElseThrow());
+    return spec.with(classes, List.of());
+  }
+}
