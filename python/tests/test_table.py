@@ -44,6 +44,11 @@ def test_gives_the_inputs_of_java(case: dict[str, Any], kind: Any) -> None:
         assert OpenedRun(None, definition, []).predict(torch.nn.Dropout(), table).tolist() == case["inputs"]
 
 
+def test_a_code_of_the_run_is_a_missing_value() -> None:
+    definition = run({"kind": "number", "mean": 1, "deviation": 2, "gaps": [99]})
+    assert encode(Table({"x": ["99", "", "5"]}), definition).tolist() == [[0], [0], [2]]
+
+
 @pytest.mark.parametrize(("sensitivity", "is_exact"), [(None, False), (None, True), (1e6, True)])
 def test_narrow_knots_find_nobody_in_a_private_run(sensitivity: float | None, is_exact: bool) -> None:
     """The two ramps differ only for the person of 31. With epsilon, the noise hides that person."""

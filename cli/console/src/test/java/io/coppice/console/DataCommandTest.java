@@ -129,4 +129,19 @@ class DataCommandTest {
     assertThat(run.out()).startsWith("data:").doesNotContain("ann-lee");
     assertThat(run.err()).contains("Warning: Skipped columns without a name: 1 in " + table);
   }
+
+  @Test
+  void aSchemaIsEnoughToDefineARun() throws IOException {
+    Path table = write("a.csv", "age,furnace,ward,label\n" + "1,,a,no\n3,,b,yes\n".repeat(10));
+    Path schema = write("data.yaml", "ignore: [ward] # mine");
+
+    assertThat(CommandRun.of("data", "check", table.toString(), "--write-schema").exitCode())
+        .isZero();
+    assertThat(schema).content().startsWith("ignore: [ward] # mine\n").containsOnlyOnce("ward");
+    assertThat(
+            CommandRun.of(
+                    "run", "start", "--dry-run", "--no-privacy", "--schema", schema.toString())
+                .out())
+        .contains("The definition is valid", "classes no, yes");
+  }
 }

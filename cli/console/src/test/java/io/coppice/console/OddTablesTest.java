@@ -11,6 +11,7 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
@@ -405,5 +406,31 @@ class OddTablesTest {
     long start = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
     assertThat(check()).contains(" columns");
     return ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - start;
+  }
+
+  @Test
+  void withNoiseNoColumnIsLostInSilence() throws IOException {
+    write(
+        "a.csv",
+        "site,furnace,alloy,x,label",
+        900,
+        i ->
+            (i < 500 ? "north,,brass," : "s" + i % 2 + "," + value() + ",steel,")
+                + value()
+                + ","
+                + i % 3);
+    Overrides noisy = new Overrides().set("privacy.epsilon=3.5");
+    LocalData data = demo("by:site", noisy);
+    assertThat(LogData.read(data.statistics().orElseThrow()).columns())
+        .hasSize(3)
+        .contains(new Feature.Category("alloy", List.of("brass", "steel")));
+
+    Dataset north = data.trainBySite().get("north");
+    Facts operator =
+        Facts.of(Purpose.OPERATOR)
+            .with(data.facts().members().orElseThrow())
+            .with(new Facts.Data(north, north.spec()));
+    assertThat(RunPlanner.plan(noisy, operator).diagnostics())
+        .anyMatch(note -> note.isWarning() && note.items().contains("furnace"));
   }
 }

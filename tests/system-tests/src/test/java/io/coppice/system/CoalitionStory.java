@@ -155,7 +155,8 @@ abstract class CoalitionStory {
   }
 
   String start(String options) {
-    return command("run start " + options, "--coalition", operator.file("coalition"));
+    return command(
+        "run start " + options, "--accept-unprotected", "--coalition", operator.file("coalition"));
   }
 
   void awaitStatus(String run, String text) {

@@ -56,7 +56,11 @@ class GuidesTest extends CoalitionStory {
         accept(name, join.replace("clinic-a", name));
       }
       joins.values().forEach(partner -> partner.await("Ready."));
-      assertThat(operator.shell(guide.next("run start"))).contains("Run tumours-1 is finished");
+      reader.shell(guide.next("--write-schema"));
+      Files.copy(reader.file("data.yaml"), operator.file("schema.yaml"));
+      // These partners are too small to validate, and the later guides need scores.
+      assertThat(operator.shell(guide.next("run start") + " --data test.csv"))
+          .contains("Run tumours-1 is finished");
       assertThat(reader.shell(guide.next("result")))
           .contains("Run tumours-1 is verified.", "On patients.csv");
       awaitFile("clinic-a/current/model.onnx");

@@ -66,7 +66,8 @@ class NoiseByDefaultTest extends CoalitionStory {
   @Test
   void screensLeadToAFirstAndASecondModel() throws Exception {
     firstDay("");
-    Command refused = operator.type("coppice run start --run tumours-1 --data test.csv");
+    Command refused =
+        operator.type("coppice run start --run tumours-1 --data test.csv --accept-unprotected");
     assertThat(follow(refused, "all of the remaining budget").succeed())
         .contains("This includes the statistics", "allow 1 run like this one");
     assertThat(refused.output()).contains("people are too few", "No training was started");

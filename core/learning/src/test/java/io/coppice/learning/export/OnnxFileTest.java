@@ -270,7 +270,9 @@ class OnnxFileTest {
     Files.writeString(temporary.resolve("data.yaml"), "window: " + window + "\n");
     List<Feature> columns = new ArrayList<>();
     columns.add(new Feature.Number("size", 1.3, 0.7, OptionalDouble.of(1)));
-    columns.add(new Feature.Number("age", 50.1, 9.9, OptionalDouble.empty()));
+    columns.add(
+        new Feature.Number("age", 50.1, 9.9, OptionalDouble.empty())
+            .withGaps(window == 1 ? List.of(-1.0, 60.0) : List.of(41.0)));
     if (hasRamps) {
       PiecewiseLinearEncoding ramps =
           new PiecewiseLinearEncoding(

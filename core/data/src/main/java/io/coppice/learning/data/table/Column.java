@@ -391,7 +391,9 @@ final class Column {
    * are words: {@code <50} and {@code >50} differ.
    */
   boolean isNumber() {
-    return isDeclared(ColumnSchema.Kind.NUMBER) || (looksNumeric() && !holdsCodes());
+    return isDeclared(ColumnSchema.Kind.NUMBER)
+        || (agreed.isPresent() && agreed.get().numeric())
+        || (looksNumeric() && !holdsCodes());
   }
 
   private boolean looksNumeric() {

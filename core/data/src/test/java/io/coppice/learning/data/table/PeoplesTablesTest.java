@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -65,6 +66,7 @@ class PeoplesTablesTest {
       String table, String label, String classes, String columns, String told) {
     Datasets.Parts parts = Datasets.parts(CASES.resolve(table), Optional.ofNullable(label));
     Proposal proposal = parts.train().proposal();
+    assertAgreedSchemaReadsTheSame(CASES.resolve(table));
     assertThat(String.join(", ", proposal.spec().classes())).isEqualTo(classes);
     assertThat(
             proposal.spec().columns().stream()
@@ -79,6 +81,13 @@ class PeoplesTablesTest {
       assertThat(notes).anySatisfy(note -> assertThat(note).asString().contains(told));
     }
     assertThat(parts.test().preprocess(proposal.spec()).size()).isEqualTo(parts.test().size());
+  }
+
+  private static void assertAgreedSchemaReadsTheSame(Path table) {
+    Dataset first = Datasets.open(table, Split.TRAIN);
+    Dataset again = Datasets.openAs(table, AgreedSchema.of(first, true));
+    assertThat(AgreedSchema.of(again, true)).isEqualTo(AgreedSchema.of(first, true));
+    assertThat(IntStream.range(0, first.size())).allMatch(i -> again.person(i) == first.person(i));
   }
 
   private static String described(Feature column) {
@@ -133,6 +142,7 @@ class PeoplesTablesTest {
         .containsExactly(
             Arrays.stream(numbers.split(", ")).map(Float::valueOf).toArray(Float[]::new));
     assertThat(data.className(0)).isEqualTo("a");
+    assertAgreedSchemaReadsTheSame(directory);
     assertThat(data.notes().toString()).contains(told == null ? "" : told);
     assertThat(data.notes()).hasSize(told == null ? 0 : 1);
   }

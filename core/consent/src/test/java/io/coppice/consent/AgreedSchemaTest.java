@@ -1,0 +1,274 @@
+package io.coppice.consent;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.table.SchemaDifference;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.learning.training.ClippedGradientSum;
+import io.coppice.learning.training.LocalTrainer;
+import io.coppice.planner.Facts;
+import io.coppice.planner.RunPlanner;
+import io.coppice.run.AgentData;
+import io.coppice.run.RunDefinition;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** After consent, from the bytes of an export to a partner's answer and sums. */
+class AgreedSchemaTest {
+
+  /** Here a character is a byte. This is "männlich" in UTF-8. */
+  private static final String MALE = new String("m\u00e4nnlich".getBytes(UTF_8), ISO_8859_1);
+
+  private static final List<String> ODD =
+      List.of(
+          "",
+          "094662",
+          "1,5",
+          "1.5",
+          "1.850",
+          "3e38",
+          "-inf",
+          "7 kg",
+          "m\u00e4nnlich",
+          "\"",
+          "\"open",
+          "a;b",
+          "a\tb|c",
+          "\0",
+          "\u00ff\u00fe",
+          "2024-03-17",
+          "Ann Lee",
+          "train",
+          "ill",
+          "well",
+          "x".repeat(300));
+  private static final int CLIP = 1000;
+
+  @TempDir private Path directory;
+  private final List<String> said = new ArrayList<>();
+  private Clinic clinic;
+  private Path file;
+  private DataSpec spec;
+
+  /** The header and 60 people. Dose has 20 values, so that one more would tip its kind. */
+  private static List<String> table(String person, String separator) {
+    Stream<String> rows =
+        IntStream.range(0, 60)
+            .mapToObj(
+                i ->
+                    "P%d;%d;%d.5;%s;%s"
+                        .formatted(
+                            i,
+                            1000 + 37 * i % 101,
+                            i % 20,
+                            i % 2 == 0 ? MALE : "weiblich",
+                            i % 3 == 0 ? "ill" : "well"));
+    return Stream.concat(Stream.of(person + ";cost;dose;sex;label"), rows)
+        .map(row -> separator.equals(";") ? row.replace('.', ',') : row.replace(";", separator))
+        .toList();
+  }
+
+  private LocalDataSource agree(String name, List<String> lines) throws IOException {
+    clinic = new Clinic(directory, "");
+    clinic.home.rememberLimit("none");
+    file = directory.resolve(name);
+    LocalDataSource data = restartWith(lines);
+    spec = data.newest().spec();
+    clinic.home.remember(PartnerHome.CONSENT, true);
+    return data;
+  }
+
+  private LocalDataSource restartWith(List<String> lines) throws IOException {
+    Files.write(file, lines, ISO_8859_1);
+    return new LocalDataSource(clinic.home, file, note -> said.add(note.toString()));
+  }
+
+  private RunDefinition run(LocalDataSource data, DataSpec wanted) {
+    Facts facts = Clinic.COALITION.with(new Facts.Data(data.newest(), wanted));
+    return clinic.define(
+        "run", RunPlanner.plan(Clinic.given("privacy.epsilon=3"), facts).definition());
+  }
+
+  private static long[] gradients(RunDefinition run, Dataset rows) {
+    return ClippedGradientSum.of(
+            new LocalTrainer(run.architecture(), run.loss(), 1),
+            rows,
+            run.initialParameters(),
+            Mask.full(run.layout()),
+            CLIP)
+        .numbers();
+  }
+
+  /**
+   * Sums over the training rows, the held-out rows, and all rows, each divided by its sensitivity.
+   */
+  private static List<double[]> sums(
+      LocalDataSource data, RunDefinition run, NoisyHistograms histograms) {
+    AgentData own = data.samplesFor(run).preprocess(run);
+    Dataset rows = histograms.preprocess(data.newest());
+    double[] counts = new double[histograms.length()];
+    for (int[] person : rows.records()) {
+      long[] added = histograms.ofPerson(rows.subset(person));
+      Arrays.setAll(counts, i -> counts[i] + added[i] / histograms.sensitivity());
+    }
+    Stream<double[]> clipped =
+        Stream.of(own.train(), own.holdOut().orElseThrow())
+            .map(
+                part ->
+                    Arrays.stream(gradients(run, part))
+                        .mapToDouble(n -> (double) n / CLIP)
+                        .toArray());
+    return Stream.concat(clipped, Stream.of(counts)).toList();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {"patient|,", "patient|;", "id|,"})
+  void oneMorePersonChangesEachSumByAtMostItsSensitivity(String person, String separator)
+      throws IOException {
+    List<String> lines = table(person, separator);
+    LocalDataSource without = agree("a.csv", lines);
+    RunDefinition run = run(without, spec);
+    List<Feature> columns = new ArrayList<>(spec.columns());
+    columns.set(0, Feature.Number.ofRange("cost", 0, 2000));
+    NoisyHistograms histograms = new NoisyHistograms(spec.withColumns(columns));
+    DataSpec probe =
+        spec.withColumns(List.of(columns.getFirst(), new Feature.Category("dose", List.of("1"))));
+    List<double[]> before = sums(without, run, histograms);
+    double largest = 0;
+
+    for (int seed = 0; seed < 100; seed++) {
+      Random random = new Random(SplitMix64.seed(seed));
+      List<String> cells =
+          new ArrayList<>(List.of(lines.get(1).replace("P0", "Q").split(separator)));
+      random
+          .ints(1 + random.nextInt(2), 1, cells.size())
+          .forEach(c -> cells.set(c, ODD.get(random.nextInt(ODD.size()))));
+      String row = String.join(separator, cells.subList(0, seed % 10 == 0 ? 3 : 5));
+      List<String> more = new ArrayList<>(lines);
+      more.addAll(
+          random.nextBoolean() ? 1 : 1 + random.nextInt(60),
+          Collections.nCopies(seed % 3 == 0 ? 200 : 1, row));
+      restartWith(lines);
+      LocalDataSource with = restartWith(more);
+
+      assertThat(with.schema().differences(probe, false)).as(row).isEmpty();
+      List<double[]> after = sums(with, run, histograms);
+      for (int s = 0; s < before.size(); s++) {
+        double[] one = before.get(s);
+        double[] other = after.get(s);
+        largest =
+            Math.max(
+                largest,
+                IntStream.range(0, one.length)
+                    .mapToDouble(i -> Math.pow(one[i] - other[i], 2))
+                    .sum());
+      }
+      assertThat(largest).as("seed %d: %s", seed, row).isLessThan(1 + 1e-9);
+    }
+    assertThat(largest).isGreaterThan(0.99);
+    assertThat(String.join("\n", said))
+        .contains(
+            "a.csv:2 has", "another encoding", "too many cells", "too few cells", "quotation mark");
+  }
+
+  @Test
+  void aBrokenJsonLineIsSkipped() throws IOException {
+    List<String> lines =
+        IntStream.range(0, 60)
+            .mapToObj(i -> "{\"x\": %d.5, \"label\": %d}".formatted(i, i % 2))
+            .collect(Collectors.toCollection(ArrayList::new));
+    agree("a.jsonl", lines);
+    lines.addAll(0, List.of("{\"x\": 1", "{\"x\": \"\u00e4\"}"));
+    assertThat(restartWith(lines).newest().size()).isEqualTo(60);
+    assertThat(said)
+        .anyMatch(line -> line.contains("2 of 62 rows") && line.contains("a.jsonl:1 is not"));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        ";|/|another header",
+        ",|.|dose are no longer numbers",
+        "weiblich|\u00e4|30 rows are broken",
+        "patient|who|lacks patient",
+        "sex|gender|no column sex"
+      })
+  void aBadExportLeavesTheEarlierData(String good, String bad, String why) throws IOException {
+    LocalDataSource data = agree("a.csv", table("patient", ";"));
+    Dataset earlier = data.newest();
+    RunDefinition run = run(data, spec);
+    Files.writeString(
+        file, Files.readString(file, ISO_8859_1).replace(good, bad) + "\n", ISO_8859_1);
+    data.refresh();
+    data.refresh();
+    assertThat(data.samplesFor(run).train()).isSameAs(earlier);
+    assertThat(said).anyMatch(line -> line.contains("earlier data") && line.contains(why));
+  }
+
+  @Test
+  void theOwnerCanStillCorrectAGuess() throws IOException {
+    agree("a.csv", table("patient", ";"));
+    clinic.options("separator: ','\ntogether: cost\nschema: {dose: category}");
+    LocalDataSource data = restartWith(table("patient", ","));
+    assertThat(data.newest().personColumn()).contains("cost");
+    assertThat(data.schema().differences(spec, false))
+        .contains(new SchemaDifference.CategoriesAsNumbers("dose"));
+  }
+
+  private ConsentDecision decide(LocalDataSource data, DataSpec wanted) {
+    return clinic
+        .consent()
+        .decide(
+            run(data, wanted),
+            new RunFacts.Data(
+                RunFacts.Start.UNCHECKED,
+                Optional.of(data.schema()),
+                Optional.empty(),
+                Set.of(),
+                false,
+                LocalDate.EPOCH));
+  }
+
+  @Test
+  void newColumnsAndClassesAskTheOwner() throws IOException {
+    List<String> lines = table("patient", ";");
+    LocalDataSource data = agree("a.csv", lines);
+    assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Join.class);
+    data =
+        restartWith(
+            lines.stream()
+                .map(row -> row + (row.startsWith("P") ? ";" + row.length() % 2 : ";hiv"))
+                .toList());
+
+    assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Join.class);
+    assertThat(decide(data, data.newest().spec())).isInstanceOf(ConsentDecision.Ask.class);
+    assertThat(decide(data, spec.with(List.of("ill", "well", "dead"), List.of())))
+        .isInstanceOf(ConsentDecision.Ask.class);
+  }
+}
