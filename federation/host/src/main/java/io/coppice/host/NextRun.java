@@ -239,7 +239,9 @@ final class NextRun {
         && next.partners().equals(earlier.partners())
         && next.isSteered() == earlier.isSteered()
         && next.layout().equals(earlier.layout())) {
-      validated.ifPresent(score -> run.setEarlierError(score.absoluteError()));
+      validated
+          .filter(ValidationScore::isConclusive)
+          .ifPresent(score -> run.setEarlierError(score.absoluteError()));
     }
     return partitions -> InitialModel.toLog(next, weights, partitions);
   }

@@ -35,6 +35,16 @@ public record ValidationScore(int round, double error, double standardError, dou
     return error * guessError;
   }
 
+  /** False if the noise is more than a quarter of the sums. Such a score decides nothing. */
+  public boolean isConclusive() {
+    return 4 * standardError <= Math.hypot(1, error);
+  }
+
+  /** The same with the uncertainty of its difference from another score with as much noise. */
+  public ValidationScore forComparison() {
+    return new ValidationScore(round, error, Math.sqrt(2) * standardError, guessError);
+  }
+
   /** Whether chance can hardly explain that this error is above another one. */
   public boolean isClearlyAbove(double other) {
     return error - other > TOLERANCE + 2.5 * standardError;

@@ -88,6 +88,9 @@ public record Assessment(Level level, String text) {
 
   /** Empty if the partners have not validated the result. */
   private static Optional<Assessment> ofValidation(RunView run, boolean isTested) {
+    if (run.run().hasDifferentialPrivacy()) {
+      return ofNoisyValidation(run, isTested);
+    }
     ValidationCurve curve = run.validation();
     if (curve.has(Steering.Validity.IMPOSSIBLE)) {
       return Optional.of(
@@ -112,7 +115,8 @@ public record Assessment(Level level, String text) {
                               "The partners have not validated this model, unlike earlier ones, so wrong labels could go unnoticed."))
                       .filter(_ -> !isTested));
     }
-    return (run.run().isSteered() ? curve.near(round) : curve.newest())
+    return curve
+        .near(round)
         .map(
             score ->
                 regression(run, score)
@@ -148,6 +152,45 @@ public record Assessment(Level level, String text) {
                             Figures.decimals(before, 3),
                             Figures.decimals(score.error(), 3),
                             run.run().id())));
+  }
+
+  private static Optional<Assessment> ofNoisyValidation(RunView run, boolean isTested) {
+    Optional<ValidationScore> score = run.validation().newest();
+    return score
+        .filter(ValidationScore::isConclusive)
+        .flatMap(found -> regression(run, found.forComparison()))
+        .or(() -> uncalibrated(run))
+        .or(() -> score.filter(_ -> !isTested).map(found -> ofNoisyScore(run.validation(), found)));
+  }
+
+  private static Optional<Assessment> uncalibrated(RunView run) {
+    int round = run.resultRound();
+    boolean isBiased =
+        run.run().definition().getPrivacy().getCalibrationRounds() > 0
+            && round >= 0
+            && round < run.run().trainingRounds();
+    return Optional.of(
+            new Assessment(
+                Level.UNVALIDATED,
+                "The model is from before the last rounds, which correct its bias, so it may predict far too low amounts."))
+        .filter(_ -> isBiased);
+  }
+
+  static Assessment ofNoisyScore(ValidationCurve curve, ValidationScore score) {
+    if (!score.isConclusive()) {
+      return new Assessment(
+          Level.UNTESTED,
+          "The model was not tested, so it may be useless. The partners hold out too few people for a score under this noise.");
+    }
+    if (score.isClearlyAbove(1)) {
+      return againstGuessing(curve, score);
+    }
+    return score.error() + 2 * score.standardError() < 1
+        ? new Assessment(Level.FINE, "")
+        : new Assessment(
+            Level.UNVALIDATED,
+            "The model may be no better than guessing: %s, where guessing has 1. Test it before you rely on it."
+                .formatted(curve.text(score)));
   }
 
   private static Assessment againstGuessing(ValidationCurve curve, ValidationScore best) {

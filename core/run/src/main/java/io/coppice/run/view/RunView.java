@@ -811,6 +811,10 @@ public final class RunView implements AutoCloseable {
 
   /** The best of the models that are about as small as the last one. */
   Optional<RoundProgress> bestSmallRound() {
+    List<RoundProgress> tested = testedRounds();
+    if (!tested.isEmpty() && tested.getLast().round() >= run.trainingRounds()) {
+      return Optional.of(tested.getLast()); // only the last model is validated and calibrated
+    }
     List<RoundProgress> small =
         testedRounds().stream().filter(round -> isSmall(round.mask())).toList();
     return best(small.stream().filter(RunView::isAsTested)).or(() -> best(small.stream()));
@@ -833,6 +837,7 @@ public final class RunView implements AutoCloseable {
   /** Whether a round was chosen among several by its score, which is then a little too high. */
   public boolean isChosenByScore(int round) {
     return !isChosenByValidation()
+        && round < run.trainingRounds()
         && testedRounds().size() > 1
         && bestRound().filter(best -> best.round() == round).isPresent();
   }

@@ -100,7 +100,10 @@ final class NormalisedSteps implements ServerStep {
     mask.zeroPruned(momentum);
   }
 
-  /** The checkpoint has the same length as Adam's, but the second moment comes first. */
+  /**
+   * The checkpoint has the same length as Adam's, but the second moment and the correction come
+   * first.
+   */
   @Override
   public float[] checkpoint(float[] parameters, Mask mask) {
     if (isFresh) {
