@@ -3,7 +3,7 @@
     python3 tests/benchmarks/figures.py DATA RESULTS [--flower PYTHON]
 
 docs/results.md says what DATA holds, and what is compared. RESULTS gets results.md and the
-plots. It keeps the reports of finished demos, so the same command resumes.
+plots. It keeps the reports of finished runs, so the same command resumes.
 Needs pandas, scikit-learn, lightgbm and matplotlib.
 """
 
@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import warnings
+from functools import partial
 from pathlib import Path
 
 import lightgbm
@@ -23,7 +24,7 @@ import pandas as pd
 from sklearn.dummy import DummyClassifier
 from sklearn.impute import SimpleImputer
 from sklearn.linear_model import LogisticRegression, Ridge
-from sklearn.metrics import roc_auc_score
+from sklearn.metrics import accuracy_score, f1_score, r2_score, roc_auc_score
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
@@ -46,8 +47,11 @@ LEGEND = {
     "together": "together, without noise",
     "pooled": "all data pooled",
 }
-USUAL_EPSILON = 3.5  # what 'run start' chooses with the partners' default answers
-MARGIN = 0.01  # scores that differ by less count as equal
+USUAL_EPSILON = "3.5"  # what 'run start' chooses with the partners' default answers
+MIN_OF_CATEGORY = 20  # rows; LightGBM makes no smaller leaf
+METRICS = {
+    "R²": r2_score, "AUC": roc_auc_score, "accuracy": accuracy_score,
+    "macro F1": partial(f1_score, average="macro")}
 
 
 def write_sites(parts, data):
@@ -81,37 +85,41 @@ def demo(coppice, data, report, *options):
 def site_scores(report):
     """A row for each site, with the scores on its own test data."""
     sites = pd.DataFrame(report["sites"]).set_index("name")
-    return sites[["testSamples", "metric", "alone", "together", "kept"]].rename(
-        columns={"alone": "alone: network", "together": "common", "kept": "together"})
+    return sites[["testSamples", "alone", "together", "kept"]].rename(
+        columns={"together": "common", "kept": "adapted"})
 
 
 class Peers:
-    """The usual tools for tables, on the columns that Coppice has used, and perhaps the site."""
+    """The usual tools for tables, on the columns that Coppice has used."""
 
-    def __init__(self, data, settings, seed, with_site):
-        train, test = (pd.read_csv(data / f"{name}.csv", dtype={"site": str}) for name in PARTS)
-        label = settings["data.label"]
+    def __init__(self, source, report, seed):
+        train, test = (pd.read_csv(source / f"{name}.csv.gz", dtype={"site": str}) for name in PARTS)
+        label, self.metric = report["label"], report["metric"]
         rows = pd.concat([train, test], ignore_index=True).dropna(subset=label)
-        unused = {label, *settings.get("data.ignored", "").split(", "), "site"}
-        if with_site:
-            unused.remove("site")
-        self.x = pd.get_dummies(rows.drop(columns=unused, errors="ignore")).to_numpy(float)
-        self.is_number = "data.target.mean" in settings
+        inputs = pd.get_dummies(rows[rows.columns.intersection(report["columns"])])
+        self.x = inputs.loc[:, (inputs != 0).sum() >= MIN_OF_CATEGORY].to_numpy(float)
+        self.is_number = self.metric == "R²"
         self.y = rows[label].to_numpy() if self.is_number else pd.factorize(rows[label])[0]
-        self.is_binary = not self.is_number and self.y.max() == 1
         self.is_train = rows.index.to_numpy() < len(train)
         self.sites = rows.site.to_numpy()
         self.seed = seed
 
-    def score(self, model, site):
-        """The score on a site's test rows; NaN if they are too few."""
-        rows = (self.sites == site) & ~self.is_train
-        x, y = self.x[rows], self.y[rows]
-        if len(set(y)) < (2 if self.is_binary or self.is_number else 1):
-            return np.nan
-        if self.is_binary:
-            return roc_auc_score(y, model.predict_proba(x)[:, -1])
-        return model.score(x, y)
+    def score(self, tool, sites):
+        """The score on all test rows. Each site answers its own; None stands for all sites."""
+        answers = np.zeros(len(self.y))
+        for site in sites:
+            rows = ~self.is_train & (site is None or self.sites == site)
+            model = self.fit(tool, site)
+            answers[rows] = (
+                model.predict_proba(self.x[rows]) @ model.classes_ if self.metric == "AUC"
+                else model.predict(self.x[rows]))
+        return METRICS[self.metric](self.y[~self.is_train], answers[~self.is_train])
+
+    def best(self):
+        """Alone and pooled. The test data choose the tool, which favours the rivals."""
+        return {
+            kind: max(self.score(tool, sites) for tool in (self.linear, self.trees))
+            for kind, sites in (("alone", set(self.sites[~self.is_train])), ("pooled", [None]))}
 
     def fit(self, tool, site=None):
         """Trains on the rows of one site, or of all."""
@@ -122,46 +130,37 @@ class Peers:
 
     def linear(self, rows):
         last = Ridge() if self.is_number else LogisticRegression(max_iter=1000)
-        model = make_pipeline(SimpleImputer(), StandardScaler(), last)
+        model = make_pipeline(SimpleImputer(keep_empty_features=True), StandardScaler(), last)
         return model.fit(self.x[rows], self.y[rows])
 
     def trees(self, rows):
-        """LightGBM's defaults on all rows. A held-out fifth first finds the number of trees."""
+        """LightGBM on all rows. A held-out fifth first finds the number of trees."""
         stop, fit = np.split(np.random.default_rng(self.seed).permutation(rows), [len(rows) // 5])
         if not self.is_number:
             stop = stop[np.isin(self.y[stop], self.y[fit])]
         kind = lightgbm.LGBMRegressor if self.is_number else lightgbm.LGBMClassifier
-        model = kind(n_estimators=2000, n_jobs=1, random_state=self.seed, verbose=-1).fit(
+        model = kind(n_estimators=2000, n_jobs=1, reg_lambda=1, verbose=-1).fit(
             self.x[fit], self.y[fit], eval_set=[(self.x[stop], self.y[stop])],
-            callbacks=[lightgbm.early_stopping(50, verbose=False)])
+            callbacks=[lightgbm.early_stopping(20, verbose=False)])
         return model.set_params(n_estimators=model.best_iteration_).fit(self.x[rows], self.y[rows])
 
 
-def table(source, work, seed, coppice):
-    """Returns the scores of a table's sites, and the report of their runs without and with noise."""
-    data = work / "data"
-    write_sites(
-        [pd.read_csv(source / f"{name}.csv.gz", dtype=str, keep_default_na=False)
-         for name in PARTS], data)
-    shutil.copyfile(source / "data.yaml", data / "data.yaml")
-    noisy = demo(coppice, data, work / f"seed-{seed}.json", "--epsilon", 8, "--seed", seed)
-    report = {**noisy["withoutNoise"], "withNoise": noisy}
-    sites = site_scores(report)
-    sites["epsilon 8"] = site_scores(noisy).together
-    usual = demo(
-        coppice, data, work / f"usual-{seed}.json", "--epsilon", USUAL_EPSILON, "--seed", seed)
-    sites["noise"] = site_scores(usual).together
-    # The site's name helps where sites differ, but trees can also overfit to it.
-    for with_site in (False, True):
-        peers = Peers(data, report["settings"], seed, with_site)
-        for name, tool in (("linear", peers.linear), ("LightGBM", peers.trees)):
-            pooled = peers.fit(tool)
-            column = f"pooled: {name}+site" if with_site else f"pooled: {name}"
-            sites[column] = [peers.score(pooled, site) for site in sites.index]
-            if not with_site:
-                sites[f"alone: {name}"] = [
-                    peers.score(peers.fit(tool, site), site) for site in sites.index]
-    return sites, report
+def table(source, results, seeds):
+    """Returns a table's title, and its scores for each entry of the legend."""
+    runs = {}
+    for kind, epsilon in (("together", "none"), ("noise", USUAL_EPSILON)):
+        report = results / f"{source.name}-{epsilon}.json"
+        if not report.exists():
+            subprocess.run([
+                HERE / "run", "tables", source.parent, "--tables", source.name, "--epsilon", epsilon,
+                "--seeds", ",".join(map(str, seeds)), "--reports", results], check=True)
+        runs[kind] = json.loads(report.read_text(encoding="utf-8"))
+    first = runs["together"][0]
+    peers = results / f"{source.name}-peers.json"
+    if not peers.exists():
+        peers.write_text(json.dumps(Peers(source, first, seeds[0]).best()))
+    scores = {kind: np.mean([run["score"] for run in own]) for kind, own in runs.items()}
+    return f"{source.name}, {first['metric']}", scores | json.loads(peers.read_text())
 
 
 def draw_sites(source, data, seed):
@@ -184,7 +183,7 @@ def draw_sites(source, data, seed):
 
 
 def photos(source, work, seed, coppice):
-    """As 'table', for a folder or an archive of photos."""
+    """The mean scores of the sites, for a folder or an archive of photos."""
     data = work / "data"
     if source.is_file():
         shutil.unpack_archive(source, work / "unpacked", filter="data")
@@ -193,63 +192,16 @@ def photos(source, work, seed, coppice):
     report = demo(coppice, data, work / f"seed-{seed}.json", "--privacy", "--seed", seed)
     pooled = demo(coppice, data, work / f"pooled-{seed}.json", "--agents", 1, "--pruning", "none")
     sites = site_scores(report)
-    sites["pooled: network"] = site_scores(pooled).together
-    return sites, report
-
-
-def summarise(name, runs):
-    """Returns a row for each seed, with the means over the sites, and a row for the table."""
-    every = pd.concat({seed: sites for seed, (sites, _) in runs.items()}, names=["seed"])
-    sites = every.drop(columns="metric").astype(float).dropna()
-    if len(sites) < len(every):
-        print(f"{name}: too few test samples for {list(every.index.difference(sites.index))}.")
+    sites["pooled"] = site_scores(pooled).adapted
+    sites = sites.astype(float).dropna()
     weights = sites.pop("testSamples")
-    means = sites.mul(weights / weights.groupby("seed").transform("sum"), axis=0)
-    means = means.groupby("seed").sum()
-    # The test data choose the rivals' best tool, which favours the rivals.
-    alone, pooled = (means.filter(like=kind).mean().idxmax() for kind in ("alone", "pooled"))
-    gains = sites.together - sites[alone]
-    title = f"{name}, {every.metric.iloc[0]}"
-    print(title, sites.round(3).to_string(), "", sep="\n")
-    scores = pd.DataFrame(
-        {"alone": means[alone], "noise": means.get("noise", np.nan), "together": means.together,
-         "pooled": means[pooled]})
-    return scores, {
-        "data": title,
-        "alone": f"{spread(scores.alone)}, {alone.split()[1]}",
-        "common model": spread(means.common),
-        "together": spread(scores.together),
-        "with epsilon 8": spread(means["epsilon 8"]) if "noise" in means else "",
-        f"with epsilon {USUAL_EPSILON}": spread(means.noise) if "noise" in means else "",
-        "pooled": f"{spread(scores.pooled)}, {pooled.split()[1]}",
-        "gain / tie / loss": " / ".join(
-            str(kind.sum()) for kind in (gains > MARGIN, gains.abs() <= MARGIN, gains < -MARGIN))}
+    return sites.mul(weights / weights.sum(), axis=0).sum()
 
 
-def spread(values):
-    """Mean and standard deviation."""
-    return f"{values.mean():.3f}" + (f" ± {values.std():.3f}" if len(values) > 1 else "")
-
-
-def markdown(rows):
-    lines = [rows[0].keys(), ["---"] * len(rows[0]), *(row.values() for row in rows)]
+def markdown(scores):
+    lines = [["data", *scores.columns], ["---"] * (1 + len(scores.columns))]
+    lines += [[name, *(f"{score:.3f}" for score in row)] for name, row in scores.iterrows()]
     return "".join(f"| {' | '.join(line)} |\n" for line in lines)
-
-
-def costs(name, reports):
-    """What the private runs cost, and their score on all test data."""
-    final = pd.DataFrame(report["final"] for report in reports)
-    metric = reports[0]["sites"][0]["metric"].lower().replace("²", "2")
-    last = pd.DataFrame(list(final.lastRound))
-    return {
-        "data": name,
-        "on all test data": spread(last[metric]),
-        "sites": f"{final.agents.mean():.0f}",
-        "rounds": f"{final.rounds.mean():.0f}",
-        "active parameters": f"{last.activeParameters.mean():,.0f}",
-        "density": f"{last.density.mean():.2f}",
-        "upload per agent": f"{(final.bytesUp / final.agents).mean() / 1e6:.2f} MB",
-        "ONNX file": f"{np.mean([report['onnxBytes'] for report in reports]) / 1e3:,.0f} kB"}
 
 
 def new_plot(colours):
@@ -298,26 +250,19 @@ def draw_race(curves, colours, file):
 
 
 def draw(scores, colours, file):
-    """Up to four points for each set, with the range of the seeds."""
+    """Four points for each table."""
     figure, axes = new_plot(colours)
-    for place, seeds in enumerate(scores.values()):
-        xs = place + np.array([-0.33, -0.11, 0.11, 0.33])
-        known = seeds.mean().notna().to_numpy()
-        axes.plot(xs[known], seeds.mean()[known], color=colours["alone"], linewidth=1)
-        for x, kind, marker in zip(xs, LEGEND, "sooD"):
-            values, ours = seeds[kind], kind in ("noise", "together")
-            if values.isna().all():
-                continue
-            axes.vlines(x, values.min(), values.max(), color=colours[kind])
-            axes.plot(
-                x, values.mean(), marker, color=colours[kind], markersize=10 if ours else 7,
-                label=None if place else LEGEND[kind])
-            axes.annotate(
-                f"{values.mean():.2f}", (x, values.max()), (0, 8), textcoords="offset points",
-                ha="center", size=8.5, weight="bold" if ours else "normal")
-    axes.set_xticks(range(len(scores)), scores)
-    axes.set_ylabel("score on a site's test data")
-    axes.margins(x=0.02, y=0.15)
+    figure.set_figheight(3.6)
+    places = np.arange(len(scores))
+    shifts = np.array([-0.3, -0.1, 0.1, 0.3])
+    axes.plot(places + shifts[:, None], scores.to_numpy().T, color=colours["alone"], linewidth=1)
+    for shift, kind, marker, size in zip(shifts, LEGEND, "sooD", (6, 8, 8, 5)):
+        axes.plot(
+            places + shift, scores[kind], marker, color=colours[kind], markersize=size,
+            label=LEGEND[kind])
+    axes.set_xticks(places, scores.index.str.replace(", ", "\n"), size=9)
+    axes.set_ylabel("score on the test data")
+    axes.margins(x=0.01)
     save(figure, file)
 
 
@@ -356,22 +301,21 @@ def main():
     if unknown := set(options.sets or []) - set(sets):
         parser.error(f"{options.data} has no set {min(unknown)}, only {', '.join(sets)}.")
 
-    scores, gains, prices = {}, [], []
+    of_tables, of_photos = {}, {}
     for name in options.sets or sets:
         measure, source = sets[name]
-        work = options.results / name
-        runs = {seed: measure(source, work, seed, options.coppice) for seed in options.seeds}
-        seeds, row = summarise(name, runs)
-        scores[row["data"].replace(", ", f"\n{measure.__name__}, ")] = seeds
-        gains.append(row)
-        reports = [report for _, report in runs.values()]
-        prices.append(costs(name, reports))
         if measure is table:
-            prices.append(costs(f"{name}, epsilon 8", [one["withNoise"] for one in reports]))
-    tables = [markdown(gains), markdown(prices)]
+            of_tables.update([table(source, options.results, options.seeds)])
+        else:
+            of_photos[name] = pd.DataFrame(
+                photos(source, options.results / name, seed, options.coppice)
+                for seed in options.seeds).mean()
+    scores = pd.DataFrame(of_tables, index=list(LEGEND)).T
+    tables = [markdown(one) for one in (scores, pd.DataFrame(of_photos).T) if len(one)]
     curves = {} if options.sets else race(options.results / "race.json", options.seeds[0])
     for theme, colours in THEMES.items():
-        draw(scores, colours, options.results / f"results-{theme}.svg")
+        if of_tables:
+            draw(scores, colours, options.results / f"results-{theme}.svg")
         if curves:
             draw_race(curves, colours, options.results / f"race-{theme}.svg")
     if options.flower:

@@ -55,7 +55,7 @@ final class SimulatedRun {
    * @param rounds that were closed
    * @param uploadBytes of one agent's values in all rounds, without signatures and keys
    */
-  record Result(RunDefinition run, RunModel model, int rounds, long uploadBytes) {}
+  record Result(RunDefinition run, RunModel model, RunModel last, int rounds, long uploadBytes) {}
 
   private final RunDefinition run;
   private final RandomGenerator random;
@@ -95,6 +95,7 @@ final class SimulatedRun {
       return new Result(
           run,
           validation.bestRound(models.size() - 1).map(models::get).orElse(fold.model()),
+          fold.model(),
           models.size(),
           uploadBytes);
     } finally {

@@ -116,4 +116,32 @@ class NoisyHistogramsTest {
     assertThat(age.mean()).isCloseTo(55, within(3.0));
     assertThat(age.ramps().orElseThrow().knots().getLast()).isBetween(80.0, 100.0);
   }
+
+  /** No cell of the tail has five times the noise, which a cell would need alone. */
+  @Test
+  void aThinTailCountsToPredictANumber() throws IOException {
+    NoisyHistograms histograms = histograms(i -> i / 7.0);
+    long[] sum =
+        sum(
+            histograms,
+            table(
+                "all",
+                3000,
+                i ->
+                    "P%d,%s,1.5,%s"
+                        .formatted(
+                            i, i < 400 ? 40 + i / 5.0 : 20 + i % 200 / 10.0, i % 200 / 7.0)));
+
+    Feature.Number age =
+        (Feature.Number)
+            histograms
+                .read(sum, 45.0 * NoisyHistograms.PERSON, 1)
+                .proposal()
+                .spec()
+                .columns()
+                .getFirst();
+
+    assertThat(age.deviation()).as("6 without the tail").isBetween(15.0, 25.0);
+    assertThat(age.ramps().orElseThrow().linear()).isTrue();
+  }
 }
