@@ -58,17 +58,22 @@ class PersonBudgetsTest {
   /** The people who add something to a run's sums. */
   private Set<Integer> used(RunDefinition run, String... ended) {
     clinic.decide(run, ended).enforce();
-    Dataset data =
+    AgentData own =
         clinic
             .data()
             .samplesFor(run)
             .choosing(all -> clinic.consent().withinBudgets(run, all))
-            .preprocess(run)
-            .train();
-    assertThat(data.size()).as("all are computed").isEqualTo(exported.length);
-    return IntStream.range(0, data.size())
-        .filter(data::isKnown)
-        .mapToObj(i -> exported[i])
+            .preprocess(run);
+    List<Dataset> parts = Stream.concat(Stream.of(own.train()), own.holdOut().stream()).toList();
+    assertThat(parts.stream().mapToInt(Dataset::size).sum())
+        .as("all are computed")
+        .isEqualTo(exported.length);
+    return parts.stream()
+        .flatMap(
+            data ->
+                IntStream.range(0, data.size())
+                    .filter(data::isKnown)
+                    .mapToObj(i -> exported[data.position(i)]))
         .collect(Collectors.toSet());
   }
 

@@ -145,6 +145,10 @@ final class RunDraft {
     proposed = spec;
   }
 
+  DataSpec proposed() {
+    return proposed;
+  }
+
   DataSpec data() {
     return given.appliedTo(proposed);
   }

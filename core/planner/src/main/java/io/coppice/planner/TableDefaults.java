@@ -47,7 +47,7 @@ final class TableDefaults {
           ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
     }
     if (draft.isSteered() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
-      draft.propose(draft.data().withLinearInputs());
+      draft.propose(draft.proposed().withLinearInputs());
     }
   }
 

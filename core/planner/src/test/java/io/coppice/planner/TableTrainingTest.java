@@ -1,6 +1,7 @@
 package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.Diagnostic;
@@ -10,12 +11,16 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
+import io.coppice.learning.training.NestedTrainer;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,24 +53,29 @@ class TableTrainingTest {
     return RunDefinition.of(Plans.define(given, Plans.of(data, data.spec())), 0);
   }
 
+  private static Mask mask(RunDefinition run) {
+    return UnitMasks.ofWidth(run.architecture().stack(), run.definition().getPruning().getWidth());
+  }
+
   private static float[] train(RunDefinition run, Dataset data) {
     int steps = run.definition().getTraining().getLocalSteps();
     int batch = run.definition().getTraining().getBatchSize();
-    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
+    NestedTrainer trainer =
+        new NestedTrainer(
+            run.architecture(), run.loss(), run.definition().getPruning().getWidth(), batch);
     BatchSequence batches = new BatchSequence(data.size(), 0, "a");
     Dataset fitted = run.preprocess(data);
-    Mask all = Mask.full(run.layout());
+    Mask all = mask(run);
     float[] model = run.initialParameters();
     for (int r = 0; r <= run.lastRound(); r++) {
       LocalUpdate update =
           trainer.train(
               fitted,
               batches.indices(r, steps, batch),
-              steps,
               model,
-              all,
               run.learningRate(r),
-              null);
+              false,
+              () -> true);
       all.scatterAdd(update.decayed(model, all, run.weightDecay(r)).activeDelta(), model);
     }
     return model;
@@ -73,7 +83,7 @@ class TableTrainingTest {
 
   private static Evaluation test(RunDefinition run, float[] model, Dataset data) {
     try (Evaluator evaluator = run.evaluator()) {
-      return evaluator.evaluate(model, Mask.full(run.layout()), run.preprocess(data));
+      return evaluator.evaluate(model, mask(run), run.preprocess(data));
     }
   }
 
@@ -119,13 +129,7 @@ class TableTrainingTest {
     float[] model = train(run, data);
 
     try (Predictor predictor =
-        new Predictor(
-                run.architecture(),
-                run.loss(),
-                model,
-                Mask.full(run.layout()),
-                100,
-                KernelPolicy.USUAL)
+        new Predictor(run.architecture(), run.loss(), model, mask(run), 100, KernelPolicy.USUAL)
             .calibrated(run.logitOffsets())) {
       predictor.read(
           run.preprocess(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
@@ -151,15 +155,49 @@ class TableTrainingTest {
   @Test
   void aPartnerAloneLearnsManyClassesToo() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
-    RunDefinition run = define(data, new Overrides());
+    RunDefinition run = define(data, new Overrides().set("pruning.width=64"));
     Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
     float[] alone =
         run.soloTrainer(run.initialParameters(), () -> {})
-            .search(parts.train(), parts.test(), run.learningRate(0))
+            .search(parts.train(), parts.test(), run.soloLearningRate())
             .model();
 
     assertThat(test(run, alone, data).accuracy()).isGreaterThan(0.9);
+  }
+
+  @Test
+  void aSeriesStartsAtItsWidthAndLearnsManyNewClassesWithLargerSteps() throws IOException {
+    RunDefinition first =
+        define(table(200, i -> i + ".5,kind" + i % 2), new Overrides().set("pruning.max-width=64"));
+    Mask narrow = UnitMasks.ofWidth(first.architecture().stack(), 16);
+    Facts facts =
+        Plans.after(first, narrow, IntStream.range(2, 26).mapToObj(c -> "kind" + c).toList());
+
+    TrainingRun next = Plans.define(new Overrides(), facts);
+
+    assertThat(next.getPruning())
+        .extracting("policy", "width", "maxWidth")
+        .containsExactly("width", 16, 64);
+    assertThat(next.getTraining().getLearningRate()).isEqualTo(0.5);
+    RunModel trained = new RunModel(0, null, narrow, first.initialParameters());
+    float[] weights = ContinuedModel.parameters(first, trained, next);
+    assertThat(Mask.ofNonZero(RunDefinition.of(next, 0).layout(), weights).density())
+        .as("neurons to grow")
+        .isEqualTo(1);
+    next.getPruning().setWidth(64);
+    assertThatThrownBy(() -> ContinuedModel.parameters(first, trained, next))
+        .hasMessageContaining("above the 16");
+  }
+
+  @Test
+  void anOlderSeriesKeepsItsRecipe() throws IOException {
+    RunDefinition old =
+        define(table(200, i -> i + ".5," + i % 2), new Overrides().set("model.network=tabular"));
+    assertThat(Plans.define(new Overrides(), Plans.after(old)).getAlgorithm()).isNull();
+    assertThatThrownBy(
+            () -> Plans.define(new Overrides().set("pruning.max-width=32"), Plans.after(old)))
+        .hasMessageContaining("only for algorithm fedavg-table");
   }
 
   /** Partners of earlier versions can take part in such a run. */

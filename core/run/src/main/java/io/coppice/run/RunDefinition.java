@@ -14,6 +14,7 @@ import io.coppice.learning.nn.Shape;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
+import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.learning.training.SoloTrainer;
@@ -86,6 +87,9 @@ public record RunDefinition(
    * operator can make the unit so coarse that only the values of unusual people remain.
    */
   private static final double WIDEST_INT16_SUM = 512;
+
+  /** Neurons per layer for one partner's table alone. */
+  private static final int SOLO_WIDTH = 64;
 
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
@@ -601,8 +605,22 @@ public record RunDefinition(
 
   /** Trains the run's network without pruning, and without the others. */
   public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
-    return new SoloTrainer(
-        architecture(), loss(), Mask.full(layout()), initial, new float[initial.length], pause);
+    Mask mask =
+        isSteered()
+            ? UnitMasks.ofWidth(
+                architecture().stack(), Math.min(SOLO_WIDTH, definition.getPruning().getMaxWidth()))
+            : Mask.full(layout());
+    return new SoloTrainer(architecture(), loss(), mask, initial, new float[initial.length], pause);
+  }
+
+  /**
+   * The largest learning rate for a {@link SoloTrainer}, whose batches are small and whose steps
+   * are not clipped.
+   */
+  public double soloLearningRate() {
+    return isSteered()
+        ? Math.min(learningRate(0), architecture().predictsNumber() ? 0.05 : 0.1)
+        : learningRate(0);
   }
 
   /** Scores the run's network as it predicts, without class weights. The caller closes it. */

@@ -16,6 +16,7 @@ import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PolicyFigure;
 import io.coppice.schemas.Signatures;
+import java.security.KeyPair;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -29,6 +30,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What follows from the validation sums of three partners, also if one of them lies. */
 class SteeringTest {
+
+  private static final KeyPair KEY = Signatures.newKeyPair();
 
   private final Random random = new Random(1);
   private final List<Steering> steerings = new ArrayList<>();
@@ -46,10 +49,7 @@ class SteeringTest {
     Stream.of(settings).forEach(given::set);
     RunDefinition run =
         RunDefinition.of(
-            RunPlanner.plan(
-                    given,
-                    Facts.of(Purpose.OPERATOR)
-                        .with(LocalPartners.of(3, _ -> Signatures.newKeyPair())))
+            RunPlanner.plan(given, Facts.of(Purpose.OPERATOR).with(LocalPartners.of(3, _ -> KEY)))
                 .definition(),
             0);
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());

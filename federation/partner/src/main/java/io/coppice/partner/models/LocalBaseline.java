@@ -251,7 +251,7 @@ public final class LocalBaseline {
     Datasets.Parts parts = Datasets.holdOut(usable);
     SoloTrainer trainer = run.soloTrainer(Personalisation.initial(log, run), this::awaitIdle);
     Dataset judged = parts.test().size() > 0 ? parts.test() : usable;
-    return trainer.finish(trainer.search(parts.train(), judged, run.learningRate(0)), usable);
+    return trainer.finish(trainer.search(parts.train(), judged, run.soloLearningRate()), usable);
   }
 
   private void awaitIdle() {

@@ -130,7 +130,7 @@ public record Personalisation(
           test.isPresent());
     }
     SoloTrainer solo = run.soloTrainer(initial, pause);
-    Trial baseline = solo.search(parts.train(), parts.test(), run.learningRate(0));
+    Trial baseline = solo.search(parts.train(), parts.test(), run.soloLearningRate());
     float[] alone = test.isPresent() ? solo.finish(baseline, all) : baseline.model();
     // A demo may have drawn its test data from the same table.
     boolean isSeparate = test.filter(other -> other.grouping() != own.grouping()).isPresent();
@@ -141,7 +141,7 @@ public record Personalisation(
     float[] together = common.parameters();
     SoloTrainer adapting =
         new SoloTrainer(run.architecture(), run.loss(), common.mask(), together, together, pause);
-    Trial trial = adapting.search(parts.train(), parts.test(), run.learningRate(0) * GENTLE);
+    Trial trial = adapting.search(parts.train(), parts.test(), run.soloLearningRate() * GENTLE);
     double commonLoss = adapting.loss(together, parts.test());
     // The common model knows the held-out samples, so forgetting them makes long trials look bad.
     // If it loses to the partner alone even so, the partner's own search tells the length.

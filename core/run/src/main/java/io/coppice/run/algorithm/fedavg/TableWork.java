@@ -28,6 +28,9 @@ final class TableWork implements ClientWork {
 
   private static final SecureRandom SECRET = new SecureRandom();
 
+  /** The largest share of a weight that decays in a round. */
+  private static final double MAX_DECAY = 0.1;
+
   private final RunDefinition run;
   private final LocalTraining training;
   private final String agentId;
@@ -98,8 +101,9 @@ final class TableWork implements ClientWork {
     double seconds = ClientUpdate.secondsSince(start);
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
     double done = (double) update.steps() / training.getLocalSteps();
-    // It ignores the steering, so each halving of the rate doubles its pull against overfitting.
-    double decay = done * run.weightDecay(round);
+    // A rising validation error mostly means overfitting, so each halving of the rate doubles the
+    // decay.
+    double decay = done * Math.min(MAX_DECAY, run.weightDecay(round) / steering.rate());
     return new ClientUpdate(
         round,
         model.maskVersion(),
