@@ -190,7 +190,9 @@ record ModelChoice(
         || offered.model().loss() != old.model().loss()) {
       return Optional.of("has another preprocessing or loss function");
     }
-    if (!keepsClassWeights(old.model(), offered.model())) {
+    // Plain DP-SGD has no offsets. Only a comparison shows whether the model has outgrown them.
+    boolean mayDropOffsets = canCompare && offered.json().path("differentialPrivacy").asBoolean();
+    if (!keepsClassWeights(old.model(), offered.model(), mayDropOffsets)) {
       return Optional.of("has other class weights, which shift its probabilities");
     }
     return canCompare || offered.isTested() || !old.isTested()
@@ -199,10 +201,12 @@ record ModelChoice(
   }
 
   /** A new class changes all offsets, so then the shares are compared. It gets the smallest. */
-  private static boolean keepsClassWeights(TrainedModel old, TrainedModel offered) {
+  private static boolean keepsClassWeights(
+      TrainedModel old, TrainedModel offered, boolean mayDropOffsets) {
     List<Double> shares = new ArrayList<>(old.data().shares());
     int added = offered.data().outputs() - old.data().outputs();
-    if (added == 0 || shares.isEmpty() || old.offsets().isEmpty() || offered.offsets().isEmpty()) {
+    boolean mayDiffer = offered.offsets().isEmpty() ? mayDropOffsets : added > 0;
+    if (!mayDiffer || shares.isEmpty() || old.offsets().isEmpty()) {
       return offered.offsets().equals(old.offsets());
     }
     shares.addAll(Collections.nCopies(added, Collections.min(shares)));

@@ -353,6 +353,35 @@ class ModelChoiceTest {
     assertThat(offer(withShares(model("s4", 186), 0.93, 0.07))).isEqualTo("s4");
   }
 
+  private static ModelCard withoutOffsets(ModelCard card, Double... shares) {
+    return redefined(card, card.model().loss(), withShares(card, shares).model().data());
+  }
+
+  @Test
+  void aSeriesMayMoveToPlainDpSgdIfItsAnswersStayGood() throws IOException {
+    labels = x -> x < 186 ? "a" : "b";
+    // The offsets move the threshold of these weights from 160 to 186.
+    Function<String, ModelCard> weighted =
+        run -> model(run, List.of("a", "b"), 0, 0.05f, 0, -7.98f);
+    offer(withShares(weighted.apply("s1"), 0.93, 0.07));
+
+    assertThat(offer(withoutOffsets(weighted.apply("s2"), 0.93, 0.07))).isEqualTo("s1");
+    assertThat(told).anyMatch(line -> line.contains("s2 is clearly worse on your data"));
+    assertThat(offer(withoutOffsets(model("s3", 186), 0.5, 0.5))).isEqualTo("s1");
+    assertThat(offer(withoutOffsets(model("s4", 186), 0.93, 0.07))).isEqualTo("s4");
+  }
+
+  @Test
+  void offsetsStayWithoutNoiseOrWithoutAComparison() throws IOException {
+    offer(withShares(model("s1", 100), 0.8, 0.2));
+    ModelCard exact = withoutOffsets(model("s2", 100), 0.8, 0.2);
+    exact.json().put("differentialPrivacy", false);
+
+    assertThat(offer(exact)).isEqualTo("s1");
+    labels = x -> x < 100 ? "b" : "a";
+    assertThat(offer(withoutOffsets(model("s3", 100), 0.8, 0.2))).isEqualTo("s1");
+  }
+
   @Test
   void aNewClassDoesNotExcuseOtherClassShares() throws IOException {
     offer(withShares(model("s1", 100), 0.8, 0.2));
