@@ -62,17 +62,6 @@ public final class Lineage {
     }
   }
 
-  /** Whether a run starts from a model of an earlier one, as that run's keepers have signed it. */
-  public static boolean holds(EventLog log, RunDefinition run, RunDefinition earlier)
-      throws InterruptedException {
-    try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return run.continuesFrom().isPresent()
-          && check(evidence, run, earlier, Updates.UNCONFIRMED, 1).isEmpty();
-    } catch (Violation _) {
-      return false;
-    }
-  }
-
   /** Like {@link #fault}, but it reads no updates. So somebody else must check the weights. */
   public static Optional<String> faultOfLedger(
       EventLog log, RunDefinition run, RunDefinition earlier) {

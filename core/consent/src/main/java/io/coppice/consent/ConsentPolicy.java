@@ -43,6 +43,7 @@ public final class ConsentPolicy {
   private static final Logger LOG = LoggerFactory.getLogger(ConsentPolicy.class);
 
   private final ConsentStore store;
+  private final VerifiedLinks links;
   private final Consumer<Diagnostic> say;
 
   /** By the digest of a definition, because a rolled back log may reuse an id. */
@@ -50,6 +51,7 @@ public final class ConsentPolicy {
 
   private ConsentPolicy(ConsentStore store, Consumer<Diagnostic> say) {
     this.store = store;
+    this.links = new VerifiedLinks(store.home());
     this.say = say;
   }
 
@@ -336,7 +338,7 @@ public final class ConsentPolicy {
     for (String id : run.lineage(log.runs()).stream().skip(1).toList()) {
       RunDefinition earlier =
           log.find(Optional.of(id)).filter(RunDefinition::isPrivate).orElse(null);
-      if (earlier == null || !Lineage.holds(log, oldest, earlier)) {
+      if (earlier == null || !links.holds(log, oldest, earlier)) {
         return RunFacts.Ancestry.UNVERIFIED;
       }
       if (budget.hasSpent(earlier) || state.runs().allows(earlier)) {

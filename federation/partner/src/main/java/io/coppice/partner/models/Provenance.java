@@ -6,6 +6,7 @@ import io.coppice.audit.Violation;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
+import io.coppice.consent.VerifiedLinks;
 import io.coppice.partner.models.Origin.Trust;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -146,6 +147,9 @@ public record Provenance(PartnerHome home, EventLog log) {
         && !isKeeper(run)
         && Lineage.isConfirmedByKeepers(log, run, earlier)) {
       return Trust.KEEPERS; // the owner has agreed to rely on them
+    }
+    if (!isKeeper(earlier) && VerifiedLinks.isStored(home, run, earlier)) {
+      return Trust.NOBODY; // the agent made the same check before it joined
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       if (Lineage.check(evidence, run, earlier, updates(earlier), 1).isEmpty()) {

@@ -1,0 +1,81 @@
+package io.coppice.consent;
+
+import io.coppice.audit.Lineage;
+import io.coppice.audit.Violation;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.KafkaEvidence;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Remembers which runs start from a model of an earlier run, as that run's keepers have signed it.
+ * One check can download all updates of the earlier run. Thread-safe.
+ */
+public final class VerifiedLinks {
+
+  private static final String DIRECTORY = "links";
+
+  /** Answers and throws like {@link Lineage#check}. */
+  interface Check {
+    Optional<String> gap() throws InterruptedException;
+  }
+
+  private final Optional<PartnerHome> home;
+
+  /** By the digests of both definitions, because a rolled back log may reuse an id. */
+  private final Map<String, Boolean> verdicts = new HashMap<>();
+
+  /**
+   * @param home keeps the links that hold over a restart
+   */
+  VerifiedLinks(Optional<PartnerHome> home) {
+    this.home = home;
+  }
+
+  /** Whether this partner has verified a link, with {@link Lineage.Updates#UNCONFIRMED}. */
+  public static boolean isStored(PartnerHome home, RunDefinition run, RunDefinition earlier) {
+    return home.lines(DIRECTORY + "/" + run.digest()).contains(earlier.digest());
+  }
+
+  boolean holds(EventLog log, RunDefinition run, RunDefinition earlier)
+      throws InterruptedException {
+    return run.continuesFrom().isPresent()
+        && holds(
+            run,
+            earlier,
+            () -> {
+              try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
+                return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1);
+              }
+            });
+  }
+
+  synchronized boolean holds(RunDefinition run, RunDefinition earlier, Check check)
+      throws InterruptedException {
+    if (home.filter(own -> isStored(own, run, earlier)).isPresent()) {
+      return true;
+    }
+    String key = run.digest() + earlier.digest();
+    try {
+      // A gap in the evidence is no verdict, because the records may still come.
+      if (!verdicts.containsKey(key) && check.gap().isEmpty()) {
+        verdicts.put(key, true);
+        home.ifPresent(own -> store(own, run, earlier));
+      }
+    } catch (Violation _) {
+      verdicts.put(key, false);
+    }
+    return verdicts.getOrDefault(key, false);
+  }
+
+  private static void store(PartnerHome home, RunDefinition run, RunDefinition earlier) {
+    home.subdirectory(DIRECTORY);
+    home.write(
+        DIRECTORY + "/" + run.digest(),
+        "The run whose model this run was verified to start from.",
+        Stream.of(earlier.digest()));
+  }
+}
