@@ -139,12 +139,19 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
 
   /** A no to a run without differential privacy does not end a series with differential privacy. */
   PreprocessingConsent withAnswer(RunDefinition run, boolean agrees) {
-    return agrees || answer(run).filter(Answer::isAgreement).isEmpty()
-        ? with(
-            run,
-            agrees ? Answer.YES : Answer.NO,
-            differences(run),
-            find(run).flatMap(Agreement::derivedFrom))
+    Optional<String> derivedFrom = find(run).flatMap(Agreement::derivedFrom);
+    if (agrees) { // a fresh yes counts in full, also after a recovered answer
+      return with(
+          run,
+          new Agreement(
+              Answer.YES,
+              Optional.of(Preprocessing.of(run)),
+              differences(run),
+              derivedFrom,
+              false));
+    }
+    return answer(run).filter(Answer::isAgreement).isEmpty()
+        ? with(run, Answer.NO, differences(run), derivedFrom)
         : this;
   }
 
@@ -218,11 +225,15 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
       List<SchemaDifference> differences,
       Optional<String> derivedFrom) {
     boolean isRecovered = find(run).filter(Agreement::recovered).isPresent();
-    Map<String, Agreement> changed = new TreeMap<>(entries);
-    changed.put(
-        id(run),
+    return with(
+        run,
         new Agreement(
             answer, Optional.of(Preprocessing.of(run)), differences, derivedFrom, isRecovered));
+  }
+
+  private PreprocessingConsent with(RunDefinition run, Agreement entry) {
+    Map<String, Agreement> changed = new TreeMap<>(entries);
+    changed.put(id(run), entry);
     return new PreprocessingConsent(changed);
   }
 }

@@ -470,6 +470,17 @@ class PreprocessingConsentTest {
   }
 
   @Test
+  void aFreshYesToStatisticsCoversOnePreprocessingDespiteAnOldAnswer() throws IOException {
+    home("a").subdirectory("readings");
+    home("a").write(PreprocessingConsent.file(statistics()).replace(".json", ".txt"), "open");
+    new ConsentPolicy(home("a")).remember(statistics(), true);
+    Site site = counted(rows(100, 30));
+
+    assertThat(steered(site, USUAL)).isEqualTo("joins");
+    assertThat(steered(site, withMean(51))).isEqualTo("UNANSWERED");
+  }
+
+  @Test
   void anOldYesToStatisticsMayBeUsedUp() throws IOException {
     home("a").subdirectory("readings");
     home("a").write(PreprocessingConsent.file(statistics()).replace(".json", ".txt"), "yes");
