@@ -28,6 +28,12 @@ final class TimingRisks {
 
   private static final double MAX_FACTOR = 1e15;
 
+  /**
+   * Noise keeps weights at about the server's step size, however long they decay. The bound ignores
+   * the decay, because a bias that starts at zero gets that size without any.
+   */
+  private static final double MIN_SERVER_RATE = 1e-7;
+
   private TimingRisks() {}
 
   /**
@@ -43,6 +49,9 @@ final class TimingRisks {
     DataSpec spec = run.dataSpec();
     if (!spec.shares().stream().allMatch(share -> share * MAX_FACTOR >= 1)) {
       keys.add("data.shares");
+    }
+    if (run.definition().getTraining().getServerLearningRate() < MIN_SERVER_RATE) {
+      keys.add("training.server-learning-rate");
     }
     if (continuesAgreed) {
       return keys;

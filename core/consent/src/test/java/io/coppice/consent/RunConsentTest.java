@@ -262,6 +262,17 @@ class RunConsentTest {
   }
 
   @Test
+  void aVerifiedLinkDoesNotCoverStepsThatLetWeightsDecayToNothing() {
+    RunDefinition first = clinic.run("first", NOISE);
+    String decay = "training.weight-decay=1";
+    String rate = "training.server-learning-rate=";
+
+    assertThat(question(clinic.next("fading", first, decay, rate + "1e-20")))
+        .containsExactly(SETTINGS);
+    assertThat(question(clinic.next("gentle", first, decay, rate + "1e-6"))).isEmpty();
+  }
+
+  @Test
   void withNoiseOnlyAVerifiedLinkToAnAgreedRunSparesTheQuestion() {
     RunDefinition next = clinic.next("next", clinic.run("wide", NOISE, "model.network=mlp"));
     clinic.ancestry = RunFacts.Ancestry.UNVERIFIED;
