@@ -18,15 +18,21 @@ public final class VerifiedLinks {
 
   private static final String DIRECTORY = "links";
 
-  /** Answers and throws like {@link Lineage#check}. */
+  enum Verdict {
+    HOLDS,
+    WRONG,
+    /** Evidence is missing. The link is checked again, because the records may still come. */
+    GAP
+  }
+
   interface Check {
-    Optional<String> gap() throws InterruptedException;
+    Verdict verdict() throws InterruptedException;
   }
 
   private final Optional<PartnerHome> home;
 
   /** By the digests of both definitions, because a rolled back log may reuse an id. */
-  private final Map<String, Boolean> verdicts = new HashMap<>();
+  private final Map<String, Verdict> verdicts = new HashMap<>();
 
   /**
    * @param home keeps the links that hold over a restart
@@ -42,15 +48,7 @@ public final class VerifiedLinks {
 
   boolean holds(EventLog log, RunDefinition run, RunDefinition earlier)
       throws InterruptedException {
-    return run.continuesFrom().isPresent()
-        && holds(
-            run,
-            earlier,
-            () -> {
-              try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-                return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1);
-              }
-            });
+    return run.continuesFrom().isPresent() && holds(run, earlier, () -> check(log, run, earlier));
   }
 
   synchronized boolean holds(RunDefinition run, RunDefinition earlier, Check check)
@@ -59,16 +57,23 @@ public final class VerifiedLinks {
       return true;
     }
     String key = run.digest() + earlier.digest();
-    try {
-      // A gap in the evidence is no verdict, because the records may still come.
-      if (!verdicts.containsKey(key) && check.gap().isEmpty()) {
-        verdicts.put(key, true);
-        home.ifPresent(own -> store(own, run, earlier));
-      }
-    } catch (Violation _) {
-      verdicts.put(key, false);
+    if (verdicts.getOrDefault(key, Verdict.GAP) == Verdict.GAP) {
+      verdicts.put(key, check.verdict());
     }
-    return verdicts.getOrDefault(key, false);
+    boolean holds = verdicts.get(key) == Verdict.HOLDS;
+    home.filter(_ -> holds).ifPresent(own -> store(own, run, earlier));
+    return holds;
+  }
+
+  private static Verdict check(EventLog log, RunDefinition run, RunDefinition earlier)
+      throws InterruptedException {
+    try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
+      return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1).isEmpty()
+          ? Verdict.HOLDS
+          : Verdict.GAP;
+    } catch (Violation _) {
+      return Verdict.WRONG;
+    }
   }
 
   private static void store(PartnerHome home, RunDefinition run, RunDefinition earlier) {

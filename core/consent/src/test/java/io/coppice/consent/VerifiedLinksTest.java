@@ -2,9 +2,7 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.audit.Violation;
 import io.coppice.run.RunDefinition;
-import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -14,8 +12,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class VerifiedLinksTest {
 
-  private static final VerifiedLinks.Check HOLDS = Optional::empty;
-  private static final VerifiedLinks.Check GAP = () -> Optional.of("archived");
+  private static final VerifiedLinks.Check HOLDS = () -> VerifiedLinks.Verdict.HOLDS;
+  private static final VerifiedLinks.Check GAP = () -> VerifiedLinks.Verdict.GAP;
 
   private Clinic clinic;
   private RunDefinition first;
@@ -53,12 +51,8 @@ class VerifiedLinksTest {
   @Test
   void aWrongLinkIsCheckedOnce() throws InterruptedException {
     VerifiedLinks links = restarted();
-    VerifiedLinks.Check wrong =
-        () -> {
-          throw Violation.missing(Topic.RUNS, 0, "The weights differ.");
-        };
 
-    assertThat(links.holds(second, first, wrong)).isFalse();
+    assertThat(links.holds(second, first, () -> VerifiedLinks.Verdict.WRONG)).isFalse();
     assertThat(links.holds(second, first, HOLDS)).isFalse();
     assertThat(VerifiedLinks.isStored(clinic.home, second, first)).isFalse();
   }
