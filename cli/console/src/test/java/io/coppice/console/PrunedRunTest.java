@@ -87,7 +87,9 @@ class PrunedRunTest {
   /** Random labels can only be learnt by heart, so the validation error rises. */
   @Test
   void validationEndsARunThatOverfits() throws Exception {
-    List<String> rows = table(1500, 750);
+    List<String> rows = table(1500, 1);
+    Random random = new Random(1);
+    rows.replaceAll(row -> row.replaceFirst("(ill|well)$", random.nextBoolean() ? "ill" : "well"));
     Path data = Files.write(temporary.resolve("random.csv"), rows);
     Path directory = temporary.resolve("log");
 
