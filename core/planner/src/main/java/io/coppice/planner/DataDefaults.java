@@ -22,10 +22,10 @@ import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
+import io.coppice.run.validation.Steering;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -164,7 +164,7 @@ public final class DataDefaults {
   /** Whether the user has chosen a network that takes one input for each number. */
   static boolean hasOtherNetwork(Overrides given) {
     return given.has(FILE)
-        || !List.of("tabular", TableFedAvg.NETWORK, NoiseDefaults.SHALLOW)
+        || !List.of("tabular", Steering.NETWORK, NoiseDefaults.SHALLOW)
             .contains(given.get(NETWORK).orElse("tabular"));
   }
 

@@ -25,10 +25,10 @@ import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
-import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.user.UserError;
+import io.coppice.run.validation.Steering;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.Optional;
@@ -43,8 +43,7 @@ public final class NoiseDefaults {
   static final String SHALLOW = "shallow";
 
   /** Wider networks need the smaller steps of plain DP-SGD. */
-  private static final Set<String> SMALL =
-      Set.of("logistic", SHALLOW, "tabular", TableFedAvg.NETWORK);
+  private static final Set<String> SMALL = Set.of("logistic", SHALLOW, "tabular", Steering.NETWORK);
 
   /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
   private static final int FOR_HIDDEN_LAYER = 1000;

@@ -6,6 +6,7 @@ import static io.coppice.run.settings.Settings.EVALUATION_MODE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
 import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
+import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.MAX_WIDTH;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.PARTICIPANTS;
@@ -15,10 +16,10 @@ import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
 
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.DataSettings;
@@ -28,8 +29,8 @@ import io.coppice.schemas.TrainingRun;
 import java.util.List;
 
 /**
- * Chooses {@link TableFedAvg} for a table without noise, unless the user asks for something that it
- * cannot do.
+ * Chooses {@code fedavg-table} for a table without noise, unless the user asks for something that
+ * it cannot do.
  */
 final class TableDefaults {
 
@@ -38,11 +39,19 @@ final class TableDefaults {
   static void choose(RunDraft draft) {
     Overrides given = draft.given();
     boolean isTable =
-        draft.facts().data().filter(data -> TrainingDefaults.areRows(data.own())).isPresent();
-    boolean isWanted = draft.is(POLICY, WidthPolicy.NAME) || draft.is(NETWORK, TableFedAvg.NETWORK);
+        draft
+            .facts()
+            .data()
+            .map(data -> TrainingDefaults.areRows(data.own()))
+            .orElseGet(() -> draft.isPrivate() && hasRamps(given));
+    boolean isWanted =
+        isTable || draft.is(POLICY, WidthPolicy.NAME) || draft.is(NETWORK, Steering.NETWORK);
     // The runs of a comparison must differ only in their policy.
-    boolean isUsual = isTable && draft.facts().purpose() != Purpose.COMPARISON;
-    if (!draft.continues() && !given.has(ALGORITHM) && (isUsual || isWanted) && suit(draft)) {
+    boolean isFree =
+        !draft.continues()
+            && !given.has(ALGORITHM)
+            && draft.facts().purpose() != Purpose.COMPARISON;
+    if (isFree && isWanted && suit(draft)) {
       draft.choose(
           ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
     }
@@ -59,6 +68,12 @@ final class TableDefaults {
     return 2.0 / Math.max(2, classes);
   }
 
+  /** As in the settings that {@code data check --definition} prints for single rows. */
+  private static boolean hasRamps(Overrides given) {
+    DataSpec columns = given.data("columns");
+    return !given.has(INPUT) && !columns.equals(columns.withoutRamps());
+  }
+
   private static boolean suit(RunDraft draft) {
     Overrides given = draft.given();
     return !draft.hasDifferentialPrivacy()
@@ -66,7 +81,7 @@ final class TableDefaults {
             FILE, PARTICIPANTS, SERVER_OPTIMISER, IMPORTANCE_ENCODING, IMPORTANCE_SHARE, COST)
         && !draft.is(EVALUATION_MODE, EvaluationMode.FEDERATED)
         && given.get(ALGORITHM).stream().allMatch(RunDefinition.TABLE_ALGORITHM::equals)
-        && given.get(NETWORK).stream().allMatch(TableFedAvg.NETWORK::equals)
+        && given.get(NETWORK).stream().allMatch(Steering.NETWORK::equals)
         && given.get(POLICY).stream()
             .allMatch(List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING)::contains)
         && given

@@ -41,6 +41,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Partners;
@@ -240,7 +241,10 @@ class AlgorithmContractTest {
           .set("pruning.policy=none")
           .set("rounds=3");
     }
-    return draft;
+    // With small steps on all rows, secret batches hardly change the result.
+    return algorithm.equals(RunDefinition.TABLE_ALGORITHM)
+        ? draft.set("training.learning-rate=0.05")
+        : draft;
   }
 
   private static Plan plan(String algorithm, Kind kind) {
@@ -324,7 +328,9 @@ class AlgorithmContractTest {
   }
 
   private static List<AggregateShard> aggregates(RunLog log, int round) {
-    return log.aggregates().stream().filter(shard -> shard.getRound() == round).toList();
+    return log.aggregates().stream()
+        .filter(shard -> shard.getRound() == round && shard.getKind() == ShardKind.DELTA)
+        .toList();
   }
 
   /** The lowest bit of one value changes, and the record gets the digest that fits. */

@@ -19,6 +19,9 @@ import java.util.stream.Stream;
  */
 public record Steering(int width, double rate, Validity validity, Optional<ValidationSums> sums) {
 
+  /** The network whose width can change. */
+  public static final String NETWORK = "elastic";
+
   // What owners agree to. A run beyond these limits needs a yes of its own.
   public static final int MAX_WIDTH = 128;
   public static final double MAX_LEARNING_RATE = 0.5;

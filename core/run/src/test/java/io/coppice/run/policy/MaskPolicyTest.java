@@ -43,7 +43,8 @@ class MaskPolicyTest {
             "reinit",
             "snip",
             "surgeon",
-            "units");
+            "units",
+            "width");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
         .hasMessageStartingWith("There is no pruning policy 'magic'; choose from iterative, ");
   }

@@ -12,6 +12,7 @@ import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.validation.Steering;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.PruningPolicy;
@@ -26,8 +27,6 @@ import java.util.List;
  */
 public final class TableFedAvg extends NetworkAlgorithm {
 
-  public static final String NETWORK = "elastic";
-
   @Override
   public String name() {
     return RunDefinition.TABLE_ALGORITHM;
@@ -41,7 +40,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   @Override
   public List<Choice<?>> defaults() {
     return List.of(
-        new Choice<>(Settings.NETWORK, NETWORK, "its width can change"),
+        new Choice<>(Settings.NETWORK, Steering.NETWORK, "its width can change"),
         new Choice<>(
             Settings.POLICY, WidthPolicy.NAME, "validation decides how many neurons are needed"));
   }
@@ -53,12 +52,12 @@ public final class TableFedAvg extends NetworkAlgorithm {
     PruningPolicy pruning = definition.getPruning();
     problems.expect(
         ImportedNetwork.isBuiltIn(definition)
-            && definition.getArchitecture().getNetwork().equals(NETWORK)
+            && definition.getArchitecture().getNetwork().equals(Steering.NETWORK)
             && !run.dataSpec().columns().isEmpty(),
         Settings.NETWORK,
         "Algorithm %s needs a table and the network %s; use fedavg for others.",
         name(),
-        NETWORK);
+        Steering.NETWORK);
     problems.expect(
         List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING).contains(pruning.getPolicy())
             && definition.getInitialPruning() == null
