@@ -1,12 +1,11 @@
 package io.coppice.learning.motion;
 
-import boofcv.alg.background.stationary.BackgroundStationaryGmm_MB;
 import boofcv.alg.filter.binary.BinaryImageOps;
 import boofcv.alg.filter.binary.Contour;
 import boofcv.alg.misc.ImageMiscOps;
+import boofcv.alg.misc.ImageStatistics;
 import boofcv.struct.ConnectRule;
 import boofcv.struct.image.GrayU8;
-import boofcv.struct.image.ImageType;
 import boofcv.struct.image.InterleavedU8;
 import georegression.struct.point.Point2D_I32;
 import io.coppice.learning.data.image.Box;
@@ -19,9 +18,9 @@ import java.util.stream.IntStream;
 
 /** Finds the parts of a frame that differ from the background. Not thread-safe. */
 /*
- * A frame is scaled down to cells. BoofCV keeps a Gaussian mixture for each cell (Zivkovic, 2004),
- * and outlines the connected cells that fit none of its usual colours. The mixture alone takes
- * every change for an object, so a Scene first undoes shaking and changes of light.
+ * This is background subtraction with selective updates. A frame is scaled down to cells, and a
+ * Scene undoes shaking and changes of light. BoofCV outlines the connected cells that still differ.
+ * The scene learns nothing where an object is tracked, so that one that stops stays whole.
  */
 public final class Motion {
 
@@ -30,16 +29,8 @@ public final class Motion {
 
   private static final int MIN_CELLS = 12;
 
-  /** With the weight below, an object that stops becomes background after about 7 seconds. */
-  private static final float MIXTURE_SECONDS = 30;
-
-  private static final float BACKGROUND_WEIGHT = 0.2f;
-  private static final float SCENE_SECONDS = 2;
-
-  /**
-   * Of 255. In a clean video, the mixture's variances shrink until compression looks like motion.
-   */
-  private static final int MIN_CHANGE = 20;
+  /** The usual number of boxes is a mean over this time. */
+  private static final float USUAL_SECONDS = 30;
 
   /** Of 255. A covered lens shows nothing brighter. */
   private static final int BLACK = 32;
@@ -57,9 +48,10 @@ public final class Motion {
 
   private final int width;
   private final int height;
-  private final BackgroundStationaryGmm_MB<InterleavedU8> mixture;
+
   private final InterleavedU8 cells;
   private final GrayU8 changed;
+  private final GrayU8 tracked;
   private final Scene scene;
   private boolean hasScene;
   private double usualBoxes;
@@ -84,20 +76,19 @@ public final class Motion {
     cells = new InterleavedU8(width, height, 3);
     changed = new GrayU8(width, height);
     scene = new Scene(cells);
-    mixture =
-        new BackgroundStationaryGmm_MB<>(1000, 0.005f, 10, ImageType.il(3, InterleavedU8.class));
-    mixture.setSignificantWeight(BACKGROUND_WEIGHT);
-    mixture.setMaxDistance(3);
-    mixture.setInitialVariance(50);
+    tracked = new GrayU8(width, height);
   }
 
   /**
-   * The boxes of what moves in the next frame.
+   * The parts of the next frame that differ from the background.
    *
    * @param seconds since the last frame; above 0 and at most 1
+   * @param objects where the background must not be learned
+   * @param excluded where changes do not count
    * @return empty if the picture is black, or has changed nearly everywhere
    */
-  public Optional<List<Box>> find(Frame frame, float seconds) {
+  public Optional<List<Blob>> find(
+      Frame frame, float seconds, List<Box> objects, List<Box> excluded) {
     scaleDown(frame, 0, 0);
     if (IntStream.range(0, cells.data.length).allMatch(i -> (cells.data[i] & 0xff) < BLACK)) {
       hasScene = false;
@@ -112,15 +103,41 @@ public final class Motion {
       scaleDown(frame, (int) shift[0], (int) shift[1]);
     }
     scene.expose(changed);
-    mixture.setLearningPeriod(MIXTURE_SECONDS / seconds);
-    mixture.updateBackground(cells, changed);
-    if (2 * compareWithScene(seconds / SCENE_SECONDS) > width * height) {
+    ImageMiscOps.fill(tracked, 0);
+    objects.forEach(box -> fill(tracked, box, 1));
+    compareWithScene(seconds);
+    excluded.forEach(box -> fill(changed, box, 0));
+    if (2 * ImageStatistics.sum(changed) > width * height) {
       learnAgain(frame);
       return Optional.empty();
     }
-    List<Box> boxes = boxes();
-    usualBoxes += seconds / MIXTURE_SECONDS * (boxes.size() - usualBoxes);
-    return boxes.size() > 2 * usualBoxes + FLOOD ? Optional.empty() : Optional.of(boxes);
+    List<Blob> blobs = blobs();
+    usualBoxes += seconds / USUAL_SECONDS * (blobs.size() - usualBoxes);
+    return blobs.size() > 2 * usualBoxes + FLOOD ? Optional.empty() : Optional.of(blobs);
+  }
+
+  /** Takes what the newest frame shows in a box for background. */
+  public void absorb(Box box) {
+    ImageMiscOps.fill(tracked, 0);
+    fill(tracked, box, 1);
+    IntStream.range(0, width * height)
+        .filter(cell -> tracked.data[cell] != 0)
+        .forEach(cell -> scene.learn(cell, 1));
+  }
+
+  /** Sets the cells that a box of pixels touches. */
+  private void fill(GrayU8 mask, Box box, int value) {
+    int left = Math.floorDiv(box.left() - across, step);
+    int top = Math.floorDiv(box.top() - down, step);
+    int right = Math.ceilDiv(box.right() - across, step);
+    int bottom = Math.ceilDiv(box.bottom() - down, step);
+    for (int y = Math.max(0, top); y < Math.min(bottom, height); y++) {
+      Arrays.fill(
+          mask.data,
+          y * width + Math.clamp(left, 0, width),
+          y * width + Math.clamp(right, 0, width),
+          (byte) value);
+    }
   }
 
   /** Pixels on each side of a cell. No box is more exact. */
@@ -171,30 +188,22 @@ public final class Motion {
 
   private void learnAgain(Frame frame) {
     scaleDown(frame, 0, 0);
-    mixture.reset();
-    mixture.updateBackground(cells, changed);
+
     ImageMiscOps.fill(changed, 0);
     IntStream.range(0, width * height).forEach(cell -> scene.learn(cell, 1));
     hasScene = true;
   }
 
-  /** Drops tiny changes, lets the scene learn the unchanged cells, and counts the others. */
-  private int compareWithScene(float rate) {
-    int count = 0;
+  private void compareWithScene(float seconds) {
     for (int y = 0; y < height; y++) {
       for (int x = 0, cell = y * width; x < width; x++, cell++) {
-        if (!isShown(x * step + across, picture.width())
-            || !isShown(y * step + down, picture.height())) {
-          changed.data[cell] = 0;
-        } else if (changed.data[cell] != 0 && scene.difference(cell) >= MIN_CHANGE) {
-          count++;
-        } else {
-          changed.data[cell] = 0;
-          scene.learn(cell, rate);
-        }
+        boolean differs =
+            isShown(x * step + across, picture.width())
+                && isShown(y * step + down, picture.height())
+                && scene.update(cell, seconds, tracked.data[cell] != 0);
+        changed.data[cell] = (byte) (differs ? 1 : 0);
       }
     }
-    return count;
   }
 
   /** Whether most of a cell that begins at this pixel is inside the shifted frame. */
@@ -202,23 +211,24 @@ public final class Motion {
     return pixel + step / 2 >= 0 && pixel + step / 2 < length;
   }
 
-  private List<Box> boxes() {
+  private List<Blob> blobs() {
     GrayU8 opened = BinaryImageOps.dilate4(BinaryImageOps.erode4(changed, 1, null), 1, null);
     GrayU8 closed = BinaryImageOps.erode8(BinaryImageOps.dilate8(opened, 1, null), 1, null);
-    List<Box> boxes = new ArrayList<>();
+    List<Blob> blobs = new ArrayList<>();
     for (Contour contour : BinaryImageOps.contourExternal(closed, ConnectRule.EIGHT)) {
       Box box = around(contour.external);
       int[] own = cellsIn(box).filter(cell -> closed.data[cell] != 0).toArray();
       if (own.length < MIN_CELLS || scene.shows(own)) {
         continue;
       }
-      if (scene.isVacated(contour.external)) {
+      Scene.Edges edges = scene.edges(contour.external);
+      if (edges.areGone()) {
         Arrays.stream(own).forEach(cell -> scene.learn(cell, 1));
       } else {
-        boxes.add(inPixels(box));
+        blobs.add(new Blob(inPixels(box), edges.areNew()));
       }
     }
-    return boxes;
+    return blobs;
   }
 
   private static Box around(List<Point2D_I32> points) {
@@ -232,18 +242,22 @@ public final class Motion {
         .map(i -> (box.top() + i / box.width()) * width + box.left() + i % box.width());
   }
 
-  /** A box that reaches the edge of the cells reaches that of the frame. */
+  /** A box that ends within a cell of the border reaches it, also if the camera has shifted. */
   private Box inPixels(Box box) {
-    int left = box.left() == 0 ? 0 : Math.clamp(box.left() * step + across, 0, picture.right() - 1);
-    int top = box.top() == 0 ? 0 : Math.clamp(box.top() * step + down, 0, picture.bottom() - 1);
+    int left = Math.min(inPixels(box.left(), across, picture.width()), picture.width() - 1);
+    int top = Math.min(inPixels(box.top(), down, picture.height()), picture.height() - 1);
     return new Box(
         left,
         top,
-        box.right() == width
-            ? picture.right()
-            : Math.clamp(box.right() * step + across, left + 1, picture.right()),
-        box.bottom() == height
-            ? picture.bottom()
-            : Math.clamp(box.bottom() * step + down, top + 1, picture.bottom()));
+        Math.max(left + 1, inPixels(box.right(), across, picture.width())),
+        Math.max(top + 1, inPixels(box.bottom(), down, picture.height())));
+  }
+
+  private int inPixels(int cell, int shift, int length) {
+    int pixel = cell * step + shift;
+    if (cell == 0 || pixel < step) {
+      return 0;
+    }
+    return cell == length / step || pixel > length - step ? length : pixel;
   }
 }

@@ -28,6 +28,20 @@ final class Scene {
   /** Fewer cells match some place by chance. */
   private static final int MIN_COMPARED = 48;
 
+  /** Of 255. Compression changes a cell by less. */
+  private static final int MIN_CHANGE = 20;
+
+  /** Of 255. Noise and soft light add less to the mean contrast along an outline. */
+  private static final int MIN_CONTRAST = 3;
+
+  /** The time constants of a cell's mean colour, and of its mean difference from that colour. */
+  private static final float COLOUR_SECONDS = 2;
+
+  private static final float NOISE_SECONDS = 20;
+
+  /** A change that lasts this long without a track is background. */
+  private static final float LASTING_SECONDS = 3;
+
   private final int width;
   private final int height;
 
@@ -40,6 +54,12 @@ final class Scene {
   /** Like these, in the order row, column, colour. */
   private final float[] usual;
 
+  /** The mean difference of each cell. It is high for leaves, water and a noisy sensor. */
+  private final float[] noise;
+
+  /** For how many seconds each cell has differed. */
+  private final float[] differedFor;
+
   /** Random cells, far enough from the edges for every shift. */
   private final int[] probes;
 
@@ -49,6 +69,8 @@ final class Scene {
     now = cells.data;
     unexposed = new byte[now.length];
     usual = new float[now.length];
+    noise = new float[width * height];
+    differedFor = new float[width * height];
     int margin = SHAKE + 2;
     SplitMix64 random = new SplitMix64(0);
     probes =
@@ -72,8 +94,25 @@ final class Scene {
     }
   }
 
+  /**
+   * Returns whether a cell differs in the newest frame, and learns from it unless it is tracked.
+   */
+  boolean update(int cell, float seconds, boolean isTracked) {
+    float difference = difference(cell);
+    float limit = MIN_CHANGE + 2 * noise[cell];
+    boolean differs = difference >= limit;
+    differedFor[cell] = differs && !isTracked ? differedFor[cell] + seconds : 0;
+    if (!isTracked) {
+      noise[cell] += seconds / NOISE_SECONDS * ((differs ? limit : difference) - noise[cell]);
+      if (!differs || differedFor[cell] > LASTING_SECONDS) {
+        learn(cell, differs ? 1 : seconds / COLOUR_SECONDS);
+      }
+    }
+    return differs;
+  }
+
   /** The largest difference of a colour, from 0 to 255. */
-  float difference(int cell) {
+  private float difference(int cell) {
     int i = 3 * cell;
     return Math.max(
         Math.abs(now(i) - usual[i]),
@@ -87,7 +126,7 @@ final class Scene {
     double least = 0.9 * mismatch(0); // a plain scene fits everywhere
     for (int y = -SHAKE; y <= SHAKE; y++) {
       for (int x = -SHAKE; x <= SHAKE; x++) {
-        double found = mismatch(y * width + x);
+        double found = mismatch(y * width + x, least);
         if (found < least) {
           least = found;
           bestX = x;
@@ -107,11 +146,19 @@ final class Scene {
     return rise > 0.1 * before ? Math.clamp((before - after) / (2 * rise), -1, 1) : 0;
   }
 
-  /** Compares edges in green, because they stay in other light. The limit ignores objects. */
   private double mismatch(int shift) {
+    return mismatch(shift, Double.MAX_VALUE);
+  }
+
+  /**
+   * Compares edges in green, because they stay in other light. The limit ignores objects.
+   *
+   * @param enough the sum from which its exact value does not matter
+   */
+  private double mismatch(int shift, double enough) {
     float sum = 0;
     int next = 3 * (width + 1);
-    for (int p = 0; p < probes.length / 4; p++) {
+    for (int p = 0; p < probes.length / 4 && sum < enough; p++) {
       int at = 3 * probes[p] + 1;
       int to = p % 2 == 0 ? next : next - 6;
       float error =
@@ -202,10 +249,24 @@ final class Scene {
     return (count * ab - a * b) / Math.sqrt((count * aa - a * a + 1) * (count * bb - b * b + 1));
   }
 
-  /** Whether the scene has an edge along this outline, but the frame has none. */
-  boolean isVacated(List<Point2D_I32> outline) {
+  /** The mean contrast along an outline, from 0 to 255, in the newest frame and in the scene. */
+  record Edges(double found, double known) {
+
+    /** Whether an object has left this place. */
+    boolean areGone() {
+      return known > 2 * found;
+    }
+
+    /** Whether an object has come to this place. */
+    boolean areNew() {
+      return found > known + MIN_CONTRAST;
+    }
+  }
+
+  Edges edges(List<Point2D_I32> outline) {
     double found = 0;
     double known = 0;
+    int count = 1;
     for (Point2D_I32 point : outline) {
       if (point.x > 0 && point.y > 0 && point.x < width - 1 && point.y < height - 1) {
         int at = 3 * (point.y * width + point.x);
@@ -213,10 +274,11 @@ final class Scene {
           for (int step : new int[] {3, 3 * width}) {
             found += Math.abs(now(i - step) - now(i + step));
             known += Math.abs(usual[i - step] - usual[i + step]);
+            count++;
           }
         }
       }
     }
-    return known > 2 * found;
+    return new Edges(found / count, known / count);
   }
 }

@@ -14,7 +14,7 @@ public final class Tracks {
   private static final long HIDDEN_MILLIS = 700;
 
   /** Objects that touch for longer count as one. */
-  private static final long TOUCHING_MILLIS = 2000;
+  private static final long TOUCHING_MILLIS = 10_000;
 
   private record Pair(Track track, Box box, double score) {}
 
@@ -27,7 +27,9 @@ public final class Tracks {
    * @param step pixels by which a box may be off
    * @return the objects that have not left, oldest first
    */
-  public List<Track> follow(List<Box> found, long millis, Box picture, int step) {
+  public List<Track> follow(List<Blob> blobs, long millis, Box picture, int step) {
+    List<Box> found = blobs.stream().map(Blob::box).toList();
+    tracks.removeIf(Track::isParked);
     List<Pair> pairs = new ArrayList<>();
     for (Track track : tracks) {
       track.box = null;
@@ -35,7 +37,7 @@ public final class Tracks {
       Box expected = track.expected(millis);
       // Otherwise it would take the next object that enters there.
       if (4 * expected.overlap(picture) >= expected.area()) {
-        found.forEach(box -> pairs.add(new Pair(track, box, score(expected, box))));
+        found.forEach(box -> pairs.add(new Pair(track, box, score(track, expected, box))));
       }
     }
     pairs.removeIf(pair -> pair.score <= 0);
@@ -46,6 +48,7 @@ public final class Tracks {
     for (Pair pair : pairs) {
       if (pair.track.box == null && taken.add(pair.box)) {
         pair.track.box = pair.box;
+        pair.track.hasOutline = blobs.contains(new Blob(pair.box, true));
       }
     }
     tracks.forEach(track -> keepIfTouching(track, millis));
@@ -62,11 +65,18 @@ public final class Tracks {
         .filter(box -> !taken.contains(box))
         .forEach(box -> tracks.add(new Track(box, millis)));
     for (Track track : tracks) {
-      if (track.number == 0 && track.hasTravelled(picture, step)) {
+      if (track.number == 0 && track.confirm(picture, step) && !isPiece(track)) {
         track.number = ++count;
       }
     }
     return tracks.stream().filter(track -> track.number > 0).toList();
+  }
+
+  /** Whether it lies mostly inside an object's box, as a hand does. */
+  private boolean isPiece(Track track) {
+    return tracks.stream()
+        .anyMatch(
+            other -> other.number > 0 && 2 * other.box().overlap(track.box) > track.box.area());
   }
 
   /** Ends all tracks. Numbers continue. */
@@ -75,12 +85,16 @@ public final class Tracks {
   }
 
   /** Above 1 for boxes that overlap. A small, fast object may only be near its expected place. */
-  private static double score(Box expected, Box found) {
+  private static double score(Track track, Box expected, Box found) {
     double overlap = expected.overlap(found);
     if (overlap > 0) {
       return 1 + overlap / (expected.area() + found.area() - overlap);
     }
     double ratio = found.area() / expected.area();
+    if (ratio > 2 && track.number > 0) {
+      // The last piece of an object vanishes behind a pole, and the rest is on the other side.
+      return 1 - Track.distance(expected, found) / found.longerSide();
+    }
     return ratio < 0.5 || ratio > 2
         ? 0
         : 1 - Track.distance(expected, found) / (2 * expected.longerSide());

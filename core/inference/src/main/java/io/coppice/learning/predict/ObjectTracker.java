@@ -5,6 +5,7 @@ import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.export.Thresholds;
+import io.coppice.learning.motion.Blob;
 import io.coppice.learning.motion.Motion;
 import io.coppice.learning.motion.Track;
 import io.coppice.learning.motion.Tracks;
@@ -30,26 +31,28 @@ public final class ObjectTracker {
 
   private static final Prediction UNNAMED = Prediction.none("no-model", "no model");
 
-  /** A new track is named in each frame. After so many votes, now and then is enough. */
-  private static final int FIRST_VOTES = 3;
-
+  /** The time between two votes on a track. Until its name is steady, a third of that. */
   private static final long VOTE_MILLIS = 200;
-
-  /** The weight of a vote while the object is at the edge of the picture, and may be cut off. */
-  private static final double CUT_OFF = 0.05;
 
   private @Nullable Model model;
   private final Tracks tracks = new Tracks();
   private final Map<Track, Named> named = new LinkedHashMap<>();
   private @Nullable Motion motion;
   private @Nullable Box picture;
+  private List<Box> excluded = List.of();
   private long lastMillis;
   private boolean isBlind;
 
   private static final class Named {
     final Votes votes = new Votes();
     long votedAt;
-    boolean hasAppeared;
+
+    /** Its last steady name; null until it has appeared. */
+    @Nullable Prediction name;
+
+    boolean isBackground() {
+      return Images.BACKGROUND.equals(votes.result().label());
+    }
   }
 
   /**
@@ -76,6 +79,15 @@ public final class ObjectTracker {
   }
 
   /**
+   * Ignores all changes in some areas from the next frame on, such as a clock or a tree.
+   *
+   * @param areas in pixels; they replace earlier ones, and may reach beyond the frame
+   */
+  public void exclude(List<Box> areas) {
+    excluded = List.copyOf(areas);
+  }
+
+  /**
    * Takes the next frame. The first one is taken for the background, also after a change of size.
    *
    * @param millis the frame's time, from any start
@@ -88,11 +100,15 @@ public final class ObjectTracker {
       picture = frame.box();
       motion = new Motion(picture);
     }
-    Optional<List<Box>> found = motion.find(frame, Math.clamp(millis - lastMillis, 5, 1000) / 1e3f);
+    // A patch of light has no outline. The background learns it, and so its track ends.
+    List<Box> kept = named.keySet().stream().filter(Track::hasOutline).map(Track::box).toList();
+    float seconds = Math.clamp(millis - lastMillis, 5, 1000) / 1e3f;
+    Optional<List<Blob>> found = motion.find(frame, seconds, kept, excluded);
     lastMillis = millis;
     isBlind = found.isEmpty();
     int step = motion.step();
     List<Track> present = tracks.follow(found.orElse(List.of()), millis, frame.box(), step);
+    present.stream().filter(Track::isParked).map(Track::box).forEach(motion::absorb);
     objects.addAll(
         leave(named.keySet().stream().filter(track -> !present.contains(track)).toList()));
     present.stream()
@@ -103,24 +119,23 @@ public final class ObjectTracker {
 
   private TrackedObject name(Track track, Frame frame, long millis, int step) {
     Named own = named.computeIfAbsent(track, _ -> new Named());
-    int count = own.votes.count();
-    boolean isDue = count < FIRST_VOTES || Math.abs(millis - own.votedAt) >= VOTE_MILLIS;
-    if (count == 0 || (isDue && track.isAlone())) {
-      Box box = track.box();
-      // A near object shows more than a distant one.
+    boolean isDue = Math.abs(millis - own.votedAt) >= VOTE_MILLIS / (own.votes.isSteady() ? 1 : 3);
+    Box box = track.box();
+    if (own.votes.count() == 0 || (isDue && (track.isAlone() || own.name == null))) {
       own.votes.add(
           model == null ? UNNAMED : model.predictObject(frame, box, step),
-          Math.sqrt(box.area()) * (box.touches(frame.box()) ? CUT_OFF : 1),
+          Math.sqrt(box.area()),
+          box.touches(frame.box()),
           model == null ? Thresholds.NONE : model.thresholds());
       own.votedAt = millis;
     }
-    Prediction vote = own.votes.result();
-    State state =
-        own.hasAppeared
-            ? State.MOVES
-            : Images.BACKGROUND.equals(vote.label()) ? State.IGNORED : State.APPEARS;
-    own.hasAppeared = state != State.IGNORED;
-    return new TrackedObject(track.number(), state, track.box(), vote);
+    State state = own.name == null ? State.APPEARS : State.MOVES;
+    if (model == null || (own.votes.isSteady() && !own.isBackground())) {
+      own.name = own.votes.result();
+    }
+    return own.name == null
+        ? new TrackedObject(track.number(), State.IGNORED, box, own.votes.result())
+        : new TrackedObject(track.number(), state, box, own.name);
   }
 
   /**
@@ -137,9 +152,12 @@ public final class ObjectTracker {
     List<TrackedObject> objects = new ArrayList<>();
     for (Track track : gone) {
       Named own = named.remove(track);
-      if (own.hasAppeared) {
-        objects.add(
-            new TrackedObject(track.number(), State.LEAVES, track.box(), own.votes.result()));
+      if (own.name == null && own.votes.isUnanimous() && !own.isBackground()) {
+        own.name = own.votes.result(); // it was too fast for more votes
+        objects.add(new TrackedObject(track.number(), State.APPEARS, track.box(), own.name));
+      }
+      if (own.name != null) {
+        objects.add(new TrackedObject(track.number(), State.LEAVES, track.box(), own.name));
       }
     }
     return objects;

@@ -35,7 +35,7 @@ public final class TrackCrops implements AutoCloseable {
   private static final int SIDE = 128;
 
   /** Ignored tracks never leave. Others have left by then. */
-  private static final long GONE_MILLIS = 5000;
+  private static final long GONE_MILLIS = 15_000;
 
   private final Path folder;
   private final Set<String> present;
@@ -80,7 +80,9 @@ public final class TrackCrops implements AutoCloseable {
    */
   public void add(Frame frame, long millis, List<TrackedObject> objects) throws IOException {
     for (TrackedObject object : objects) {
-      if (object.state() != State.LEAVES) {
+      // A fast object appears as it leaves, when the frame no longer shows it.
+      if (objects.stream()
+          .noneMatch(one -> one.track() == object.track() && one.state() == State.LEAVES)) {
         Crops crops = open.computeIfAbsent(object.track(), _ -> new Crops(name(object, frame)));
         crops.seenAt = millis;
         crops.className = folderOf(object.prediction());

@@ -7,7 +7,8 @@ import io.coppice.learning.data.image.Box;
  *
  * @param track its number, from 1; the same in all frames until it leaves
  * @param box in pixels of the frame; where it was last seen if it leaves
- * @param prediction the vote of its frames so far; no answer without a model
+ * @param prediction the vote of its frames; once it has appeared, the last steady one that was not
+ *     background; no answer without a model
  */
 public record TrackedObject(int track, State state, Box box, Prediction prediction) {
 
@@ -15,9 +16,9 @@ public record TrackedObject(int track, State state, Box box, Prediction predicti
   public enum State {
     APPEARS,
     MOVES,
-    /** It is gone, or has stood still for several seconds. */
+    /** It is gone, or has stayed in one place for a minute. */
     LEAVES,
-    /** The model takes it for background, such as a shadow. It may still appear. */
+    /** Its name is not steady yet, or is background, as for a shadow. It may still appear. */
     IGNORED
   }
 }

@@ -5,6 +5,7 @@ import io.coppice.learning.export.Thresholds;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** The weighted mean of the predictions for one track. */
 final class Votes {
@@ -12,15 +13,47 @@ final class Votes {
   /** A new class must lead by this factor, so that a close race does not flicker. */
   private static final double LEAD = 1.1;
 
+  /** So many votes for the leading class make it steady. One on a cut-off object counts half. */
+  private static final int STEADY = 4;
+
+  /** The weight of a vote while the object is at the edge of the picture, and may be cut off. */
+  private static final double CUT_OFF = 0.05;
+
   private final Map<String, Double> sums = new LinkedHashMap<>();
   private final Map<Diagnostic, Double> warnings = new LinkedHashMap<>();
   private double total;
   private int count;
+  private double agreeing;
+  private boolean isDisputed;
   private String leader = "";
   private Prediction result = Prediction.EMPTY;
 
-  void add(Prediction vote, double weight, Thresholds thresholds) {
+  /**
+   * @param size of the object, because a near one shows more than a distant one
+   */
+  void add(Prediction vote, double size, boolean isCutOff, Thresholds thresholds) {
+    String before = result.label();
+    average(vote, isCutOff ? CUT_OFF * size : size, thresholds);
+    isDisputed |= count > 0 && !Objects.equals(before, vote.label());
     count++;
+    if (!Objects.equals(before, result.label())) {
+      agreeing = 0;
+    }
+    if (Objects.equals(vote.label(), result.label())) {
+      agreeing += isCutOff ? 0.5 : 1;
+    }
+  }
+
+  boolean isSteady() {
+    return agreeing >= STEADY;
+  }
+
+  /** Whether there are several votes, and all are for one class. */
+  boolean isUnanimous() {
+    return count > 1 && !isDisputed;
+  }
+
+  private void average(Prediction vote, double weight, Thresholds thresholds) {
     if (!vote.isAnswered()) {
       result = total == 0 ? vote : result;
       return;
