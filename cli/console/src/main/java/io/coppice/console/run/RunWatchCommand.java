@@ -42,7 +42,7 @@ final class RunWatchCommand extends Subcommand {
   static void watch(
       EventLog log, RunDefinition run, StopSignal stop, String options, PrintWriter out) {
     try (RunView view = new RunView(log, run)) {
-      RunDisplay.watch(view, stop::isGiven, out);
+      RunDisplay.watch(view, /* hasEvaluator= */ false, stop::isGiven, out);
       if (view.finished().isPresent()) {
         out.printf("Run %s is finished.%n", run.id());
         Assessment assessment = Assessment.of(view);

@@ -32,6 +32,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
@@ -188,6 +189,8 @@ public final class Federation implements AutoCloseable {
       agents.forEach(AgentRunner::start);
       RunDisplay.watch(
           view,
+          run.isComputable()
+              && run.definition().getEvaluation().getMode() == EvaluationMode.CENTRAL,
           () -> {
             checkHealth(view, agents);
             return Thread.currentThread().isInterrupted();

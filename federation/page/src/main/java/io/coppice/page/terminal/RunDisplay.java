@@ -22,12 +22,14 @@ public interface RunDisplay extends AutoCloseable {
   /**
    * Shows a run until it is complete.
    *
+   * @param hasEvaluator whether the caller runs the evaluator, and so knows that the last
+   *     evaluation will come
    * @param isEnough asked several times a second; the display ends as soon as it is
    */
-  static void watch(RunView view, BooleanSupplier isEnough, PrintWriter out) {
+  static void watch(RunView view, boolean hasEvaluator, BooleanSupplier isEnough, PrintWriter out) {
     Duration interval = Duration.ofMillis(250);
     try (RunDisplay display = open(view, out)) {
-      while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view)) {
+      while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view, hasEvaluator)) {
         view.poll(interval);
         if (view.isUpToDate()) {
           display.show(view);
@@ -42,13 +44,14 @@ public interface RunDisplay extends AutoCloseable {
    * Whether nothing more will come. A private run may end early, and if nobody evaluates, the last
    * evaluation never comes.
    */
-  private static boolean isGivenUp(RunView view) {
+  private static boolean isGivenUp(RunView view, boolean hasEvaluator) {
     if (view.standing() == RunView.Standing.VOID) {
       return true;
     }
     Duration patience =
         view.newestVerdict().isEmpty() ? Duration.ofSeconds(10) : Duration.ofMinutes(10);
-    return view.hasReadHistory()
+    return !hasEvaluator
+        && view.hasReadHistory()
         && view.finished()
             .filter(end -> end.getFinishedAt().plus(patience).isBefore(Instant.now()))
             .isPresent();
