@@ -53,7 +53,7 @@ class PredictionReportTest {
   private static PredictionReport of(TrainedModel model, Path data, String... regions)
       throws IOException {
     return new PredictionReport(
-        ModelCard.of(model), data, Optional.empty(), Regions.parse(List.of(regions)));
+        ModelCard.of(model), data, Optional.empty(), Regions.parse("--region", List.of(regions)));
   }
 
   private PredictionReport of(String table) throws IOException {

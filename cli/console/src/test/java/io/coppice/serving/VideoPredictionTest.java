@@ -5,12 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.BasicAuthenticator;
+import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.SimpleFileServer;
 import io.coppice.console.CommandRun;
 import io.coppice.console.Coppice;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.Target;
+import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.export.OnnxFile;
@@ -27,28 +31,32 @@ import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.FutureTask;
-import java.util.stream.Collectors;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@Timeout(300) // a live source is retried for ever
 class VideoPredictionTest {
   private static final DataSpec COLOURS = DataSpec.ofClasses(List.of("red", "green", "blue"));
 
@@ -57,6 +65,13 @@ class VideoPredictionTest {
   private final StringWriter err = new StringWriter();
   private final StringWriter rows = new StringWriter();
   private final StringWriter events = new StringWriter();
+  private Map<String, Box> regions = Map.of();
+  private boolean followsObjects;
+  private Duration silence = Await.LIMIT;
+  private HttpServer server;
+
+  private final AtomicInteger requests = new AtomicInteger();
+
   private volatile boolean isStopped;
 
   @BeforeAll
@@ -70,6 +85,9 @@ class VideoPredictionTest {
   @AfterEach
   void stop() {
     isStopped = true;
+    if (server != null) {
+      server.stop(0);
+    }
   }
 
   /** Its outputs are the colours of the first pixel. */
@@ -109,11 +127,12 @@ class VideoPredictionTest {
         new VideoPrediction(
             Optional.of(new CurrentModel(ModelCard.of(model(data)))),
             source,
-            new VideoOptions(Map.of(), false, Optional.empty(), Optional.empty()),
+            new VideoOptions(
+                regions, followsObjects, List.of(), Optional.empty(), Optional.empty()),
             new PredictionMetrics(),
             new PrintWriter(changes),
             new PrintWriter(err))) {
-      video.run(rows, false, events, Duration.ofSeconds(5), () -> isStopped);
+      video.run(rows, false, events, silence, () -> isStopped);
     }
     return null;
   }
@@ -178,7 +197,7 @@ class VideoPredictionTest {
     assertThat(run.out().lines()).filteredOn(row -> row.contains("\"lawn\"")).hasSize(30);
     assertThat(directory.resolve("crops").toFile().list())
         .containsOnly("red", "blue", "background");
-    try (Ffmpeg video = new Ffmpeg(VideoSource.of(seen.toString(), "Linux"), Optional.empty())) {
+    try (Ffmpeg video = new Ffmpeg(VideoSource.of(seen.toString(), "Linux"), Ffmpeg.FULL_SIZE)) {
       assertThat(next(video).frame().rgb()[3 * (160 * 26 + 10)] & 0xff)
           .as("the yellow name on green")
           .isGreaterThan(100);
@@ -186,6 +205,37 @@ class VideoPredictionTest {
           .forEach(_ -> assertThatCode(() -> next(video)).doesNotThrowAnyException());
       assertThat(next(video).millis()).isEqualTo(2900);
     }
+  }
+
+  @Test
+  void anExcludedAreaHasNoObjects() throws Exception {
+    Path video = squares();
+
+    assertThat(run(COLOURS, video, "--objects", "--exclude=0,0,160,40").out())
+        .contains("appears  blue")
+        .doesNotContain("red");
+    assertThat(run(COLOURS, video, "--objects", "--exclude=200,0,300,40").err())
+        .contains("must cover a part of the frame of 160 x 90");
+    assertThat(run(COLOURS, video, "--exclude=0,0,160,40").err()).contains("needs --objects");
+  }
+
+  /**
+   * The square is blue until just after it gets its track, then red, and green for most of its way.
+   */
+  @Test
+  void eventsHaveOnlySteadyNames() throws Exception {
+    Path video =
+        ffmpeg(
+            "-f lavfi -i color=gray:s=160x90:r=10:d=6[a];color=s=20x20:r=10,format=gbrp,geq=b='255*lt(N,6)':r='255*between(N,6,17)':g='255*gt(N,17)'[b];"
+                + "[a][b]overlay=x='if(t,20*t+4,-30)':y=30:shortest=1 -c:v png",
+            "chameleon.mkv");
+
+    assertThat(
+            run(COLOURS, video, "--objects")
+                .out()
+                .lines()
+                .map(line -> line.replaceAll("^\\S+  |  \\d.*", "")))
+        .containsExactly("track 1 appears  red", "track 1 is now  green", "track 1 leaves  green");
   }
 
   @Test
@@ -245,7 +295,8 @@ class VideoPredictionTest {
     ImageInput input =
         new ImageInput(new Shape(channels, 48, 64), fit, PixelScaling.none(channels));
 
-    try (Ffmpeg video = new Ffmpeg(VideoSource.of(clip.toString(), "Linux"), Optional.of(input))) {
+    try (Ffmpeg video =
+        new Ffmpeg(VideoSource.of(clip.toString(), "Linux"), Ffmpeg.fitting(input))) {
       Frame frame = next(video).frame();
       float[] actual = input.read(frame, frame.box(), false);
       float[] expected = input.read("photo", Files.readAllBytes(photo));
@@ -266,29 +317,108 @@ class VideoPredictionTest {
     return frame.orElseThrow(() -> new AssertionError(video.complaint()));
   }
 
-  @Test
-  void aSlowReaderGetsTheNewestFrameOfALiveSource() throws Exception {
-    VideoSource source =
-        new VideoSource("camera", true, List.of("-f", "lavfi"), "testsrc=s=8x8:r=100:d=20");
-    Set<ProcessHandle> others = ProcessHandle.current().children().collect(Collectors.toSet());
-    try (Ffmpeg video = new Ffmpeg(source, Optional.empty())) {
-      Await.until(
-          "ffmpeg ends",
-          () -> ProcessHandle.current().children().allMatch(others::contains),
-          () -> "");
+  private FutureTask<Void> watch(String address) {
+    FutureTask<Void> running = new FutureTask<>(() -> predict(COLOURS, address));
+    Thread.ofPlatform().daemon().start(running);
+    return running;
+  }
 
-      assertThat(next(video).number())
-          .as("of 2,000, with at most a pipe's worth unread")
-          .isGreaterThan(1500);
+  /** Serves the directory, and returns its address with an awkward password. */
+  private String serve() throws IOException {
+    String secret = "secret#/?@: +%";
+    server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server
+        .createContext("/", SimpleFileServer.createFileHandler(directory))
+        .setAuthenticator(
+            new BasicAuthenticator("camera") {
+              @Override
+              public boolean checkCredentials(String user, String password) {
+                requests.incrementAndGet();
+                return password.equals(secret);
+              }
+            });
+    server.start();
+    return "http://admin:" + secret + "@127.0.0.1:" + server.getAddress().getPort() + "/";
+  }
+
+  private List<String> changesWithoutTimes() {
+    return changes.toString().lines().map(line -> line.replaceFirst("^\\S+  ", "")).toList();
+  }
+
+  @Test
+  @Tag("slow")
+  void aPlaylistGivesTheEventsOfItsFileOnce() throws Exception {
+    followsObjects = true;
+    predict(
+        COLOURS,
+        ffmpeg(
+            "-i "
+                + squares().getFileName()
+                + " -c:v mpeg2video -q:v 2 -g 10 -hls_time 1 -hls_segment_filename %d.ts",
+            "live.m3u8"));
+    List<String> expected = new ArrayList<>(changesWithoutTimes());
+    assertThat(expected).hasSize(4);
+    expected.add("(no signal)");
+    changes.getBuffer().setLength(0);
+
+    FutureTask<Void> running = watch(serve() + "live.m3u8");
+    Await.until("its end", () -> changes.toString().contains("no signal"), err::toString);
+    int once = requests.get();
+    Await.until("it was read again", () -> requests.get() > 2 * once, err::toString);
+    stop();
+    running.get();
+
+    assertThat(changesWithoutTimes()).isEqualTo(expected);
+  }
+
+  @Test
+  @Tag("slow")
+  void aCameraMayStartLateAndReturnWithAnotherSize() throws Exception {
+    regions = Map.of("gate", new Box(32, 32, 64, 64));
+    FutureTask<Void> running = watch(serve() + "live.mkv");
+    Await.until("a warning", () -> err.toString().contains("keeps trying"), err::toString);
+    for (String colour : List.of("red", "blue")) {
+      String picture =
+          "color=%s:d=1:s=64x64,drawbox=x=48:y=48:t=fill,scale=%d:-1"
+              .formatted(colour, colour.equals("red") ? 64 : 32);
+      Files.move(
+          ffmpeg("-f lavfi -i " + picture + " -c:v png", "next.mkv"),
+          directory.resolve("live.mkv"),
+          StandardCopyOption.ATOMIC_MOVE);
+      Await.until(colour, () -> changes.toString().contains("gate: " + colour), err::toString);
     }
+    stop();
+    running.get();
+
+    assertThat(changesWithoutTimes()).startsWith("(no signal)");
+    assertThat(err.toString()).contains("404", "Receiving frames").doesNotContain("secret");
+  }
+
+  @Test
+  void aWrongPasswordIsNotTriedAgain() {
+    assertThatThrownBy(() -> predict(COLOURS, serve().replace("#", "") + "live.mkv"))
+        .hasMessageContaining("401 Unauthorized")
+        .hasMessageNotContaining("secret");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "me:a#b@camera/live, me:a%23b@camera/live",
+    "me:a%23b@camera/live, me:a%23b@camera/live",
+    "me:12/a@b/%41@camera, me:12%2Fa%40b%2F%2541@camera",
+    "me:a?@10.0.0.1/x?by=me@home, me:a%3F@10.0.0.1/x?by=me@home",
+    "10.0.0.1:554/x@2, 10.0.0.1:554/x@2"
+  })
+  void onlyThePasswordIsEncoded(String given, String encoded) {
+    assertThat(VideoSource.of("rtsp://" + given, "Linux").input()).isEqualTo("rtsp://" + encoded);
   }
 
   @Test
   @Tag("slow")
   void aStreamThatBreaksOrFallsSilentIsOpenedAgain() throws Exception {
+    silence = Duration.ofSeconds(5);
     try (RtspCamera camera = new RtspCamera()) {
-      FutureTask<Void> running = new FutureTask<>(() -> predict(COLOURS, camera.address()));
-      Thread.ofPlatform().daemon().start(running);
+      FutureTask<Void> running = watch(camera.address());
       camera.accept();
       camera.send(200, 0);
       camera.hangUp();
@@ -306,7 +436,7 @@ class VideoPredictionTest {
     assertThat(changes.toString().lines().map(line -> line.replaceFirst("^2\\S+  ", "")))
         .containsExactly("red  1.00", "(no signal)", "green  1.00", "(no signal)", "blue  1.00");
     assertThat(err.toString())
-        .contains("Lost the stream (silent for 5 s).")
+        .contains("No signal from the stream (silent for 5 s).")
         .doesNotContain("secret");
     assertThat(
             rows.toString().lines().skip(1).map(row -> Long.valueOf(row.replaceFirst(",.*", ""))))
@@ -316,10 +446,8 @@ class VideoPredictionTest {
 
   @Test
   void badSourcesGetOneSentenceWithoutAPassword() throws Exception {
-    RtspCamera gone = new RtspCamera();
-    gone.close();
-    assertThatThrownBy(() -> predict(COLOURS, gone.address()))
-        .hasMessage("--video: No frame can be read from the stream (ffmpeg: Connection refused).");
+    assertThatThrownBy(() -> predict(COLOURS, "rtps://admin:secret@camera/live"))
+        .hasMessage("--video: No frame can be read from the stream (ffmpeg: Protocol not found).");
     assertThatThrownBy(() -> predict(COLOURS, "admin:secret@camera/live"))
         .hasMessageStartingWith("--video: admin:***@camera/live is not a video file");
     Path text = Files.writeString(directory.resolve("a.mp4"), "hello");
@@ -372,7 +500,9 @@ class VideoPredictionTest {
           ProcessHandle.of(predict.pid()).orElseThrow().children().toList();
       predict.terminate();
 
-      assertThat(predict.output()).contains("of them skipped.").doesNotContain("Lost", "secret");
+      assertThat(predict.output())
+          .contains("of them skipped.")
+          .doesNotContain("No signal", "secret");
       assertThat(children).isNotEmpty().noneMatch(ProcessHandle::isAlive);
     }
   }

@@ -2,6 +2,7 @@ package io.coppice.serving;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.ImageInput;
 import io.coppice.run.user.UserError;
@@ -24,16 +25,11 @@ import java.util.regex.Pattern;
 
 /** A process of the user's ffmpeg that decodes a video, and may scale its frames for a model. */
 final class Ffmpeg implements AutoCloseable {
-  /**
-   * A frame with its place in the video.
-   *
-   * @param number from 1, counting skipped frames
-   * @param millis since the start of a file; since 1970 for a live source
-   */
-  record Timed(long number, long millis, Frame frame) {}
+  /** A frame with its time since the start of the video. */
+  record Timed(long millis, Frame frame) {}
 
   /** The picture as a player shows it. */
-  private static final String SQUARE_PIXELS = "scale='round(iw*sar)':ih,format=rgb24";
+  static final String FULL_SIZE = "scale='round(iw*sar)':ih,format=rgb24";
 
   /** What {@code print} in a filter writes. */
   private static final Pattern NUMBER = Pattern.compile("(?:\\[.*] )?(\\d+\\.\\d+)");
@@ -47,13 +43,13 @@ final class Ffmpeg implements AutoCloseable {
 
   /** Lines that say nothing about the source. */
   private static final Pattern NOISE =
-      Pattern.compile("coppice=1|monotonic|message repeated|^\\s*$");
+      Pattern.compile("coppice=1|monotonic|message repeated|Did you mean|^\\s*$");
 
   private final VideoSource source;
   private final Process process;
   private final Thread frameReader;
   private final Thread messageReader;
-  private final BlockingQueue<Timed> frames;
+  private final BlockingQueue<Timed> frames = new ArrayBlockingQueue<>(2);
 
   /** Arrays to use again. A camera's frames would fill the heap within seconds. */
   private final Queue<byte[]> free = new ConcurrentLinkedQueue<>();
@@ -64,14 +60,15 @@ final class Ffmpeg implements AutoCloseable {
   private volatile String complaint = "";
 
   /**
-   * @param input what the frames are scaled for; empty for their full size
+   * @param scaling {@link #FULL_SIZE}, or the filters from {@link #fitting} or {@link #scaledTo}
    * @throws UserError if ffmpeg is not installed
    */
-  Ffmpeg(VideoSource source, Optional<ImageInput> input) {
+  Ffmpeg(VideoSource source, String scaling) {
     this.source = source;
-    frames = new ArrayBlockingQueue<>(source.isLive() ? 1 : 4);
+
     try {
-      process = new ProcessBuilder(command(source, input)).redirectInput(Redirect.INHERIT).start();
+      process =
+          new ProcessBuilder(command(source, scaling)).redirectInput(Redirect.INHERIT).start();
     } catch (IOException e) {
       throw UserError.failed(
           "--video needs ffmpeg on the PATH: install it with apt, brew or winget.");
@@ -80,17 +77,12 @@ final class Ffmpeg implements AutoCloseable {
     frameReader = Thread.ofPlatform().daemon().start(this::readFrames);
   }
 
-  private static List<String> command(VideoSource source, Optional<ImageInput> input)
-      throws IOException {
+  private static List<String> command(VideoSource source, String scaling) throws IOException {
     List<String> command = new ArrayList<>(List.of("ffmpeg", "-nostdin", "-loglevel", "error"));
     command.addAll(source.options());
     // Each thread holds back a frame.
     command.addAll(List.of("-threads", source.isLive() ? "2" : "0", "-i", source.input()));
-    command.addAll(
-        List.of(
-            "-vf",
-            input.map(Ffmpeg::fitting).orElse(SQUARE_PIXELS)
-                + (source.isLive() ? "" : PRINT_TIMES)));
+    command.addAll(List.of("-vf", scaling + PRINT_TIMES));
     command.addAll(List.of(isOld() ? "-vsync" : "-fps_mode", "passthrough"));
     command.addAll(List.of("-threads", "1", "-c:v", "ppm", "-f", "image2pipe", "pipe:1"));
     return command;
@@ -103,8 +95,12 @@ final class Ffmpeg implements AutoCloseable {
     }
   }
 
+  static String scaledTo(Box picture) {
+    return "scale=" + picture.width() + ":" + picture.height() + ",format=rgb24";
+  }
+
   /** Filters that treat a frame as {@link ImageInput} treats a photo. Pixels may not be square. */
-  private static String fitting(ImageInput input) {
+  static String fitting(ImageInput input) {
     String smoothly = ":flags=bilinear+accurate_rnd+full_chroma_int+full_chroma_inp,format=rgb24";
     String filters =
         switch (input.fit()) {
@@ -146,16 +142,9 @@ final class Ffmpeg implements AutoCloseable {
 
   private void readFrames() {
     try (InputStream in = process.getInputStream()) {
-      long number = 0;
+
       for (Optional<Frame> frame = read(in); frame.isPresent(); frame = read(in)) {
-        if (source.isLive()) {
-          Optional.ofNullable(frames.poll()).ifPresent(this::release);
-        }
-        frames.put(
-            new Timed(
-                ++number,
-                source.isLive() ? System.currentTimeMillis() : times.take(),
-                frame.get()));
+        frames.put(new Timed(times.take(), frame.get()));
       }
       messageReader.join();
       if (process.waitFor() != 0 && complaint.isEmpty()) {
@@ -187,16 +176,9 @@ final class Ffmpeg implements AutoCloseable {
         : Optional.empty();
   }
 
-  private void release(Timed done) {
-    free.add(done.frame().rgb());
-  }
-
-  /**
-   * The next frame of a file, or the newest of a live source. Empty if none comes in a moment. The
-   * next call may overwrite its pixels.
-   */
+  /** The next frame. Empty if none comes in a moment. The next call may overwrite its pixels. */
   Optional<Timed> poll() throws InterruptedException {
-    taken.ifPresent(this::release);
+    taken.ifPresent(done -> free.add(done.frame().rgb()));
     taken = Optional.ofNullable(frames.poll(100, TimeUnit.MILLISECONDS));
     return taken;
   }

@@ -120,7 +120,7 @@ final class ObjectEvents {
     List<String> sentences = new ArrayList<>(List.of("Objects: " + Figures.count(appeared) + "."));
     if (!ignored.isEmpty()) {
       sentences.add(
-          "Left out: %s that the model took for background."
+          "Left out: %s that the model took for background, or gave no steady name."
               .formatted(Figures.count(ignored.cardinality(), "track")));
     }
     if (blindFrames > 0) {

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The parts of a picture that the user names with {@code --region}. */
+/** The parts of a picture that the user names with {@code --region} or {@code --exclude}. */
 public final class Regions {
 
   static final String EXAMPLE = "--region gate=LEFT,TOP,RIGHT,BOTTOM";
@@ -28,23 +28,24 @@ public final class Regions {
    *
    * @throws UserError if one is malformed or empty, or two have the same name
    */
-  public static Map<String, Box> parse(List<String> given) {
+  public static Map<String, Box> parse(String option, List<String> given) {
     Map<String, Box> regions = new LinkedHashMap<>();
     for (String text : given) {
       Matcher parts = FORM.matcher(text);
       if (!parts.matches()) {
         throw UserError.badInput(
-            "--region is %s; it must be NAME=LEFT,TOP,RIGHT,BOTTOM in pixels, such as gate=0,40,200,240.",
-            text);
+            "%s is %s; it must be NAME=LEFT,TOP,RIGHT,BOTTOM in pixels, such as gate=0,40,200,240.",
+            option, text);
       }
       Box box =
           UserError.reading(
-              "--region",
+              option,
               () ->
                   new Box(number(parts, 2), number(parts, 3), number(parts, 4), number(parts, 5)));
       String name = parts.group(1) == null ? box.toString() : parts.group(1);
       if (regions.put(name, box) != null) {
-        throw UserError.badInput("--region names %s twice; each region needs its own name.", name);
+        throw UserError.badInput(
+            "%s names %s twice; each region needs its own name.", option, name);
       }
     }
     return regions;

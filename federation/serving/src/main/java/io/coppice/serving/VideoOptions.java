@@ -2,6 +2,7 @@ package io.coppice.serving;
 
 import io.coppice.learning.data.image.Box;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -11,12 +12,14 @@ import java.util.Optional;
  * @param regions by name; each gets its own answer
  * @param followsObjects whether to find what moves. Without that and regions, the whole frame gets
  *     one answer
+ * @param excluded areas in which nothing counts as an object
  * @param crops the folder for crops of the objects
  * @param annotated the file for the video with boxes and names
  */
 public record VideoOptions(
     Map<String, Box> regions,
     boolean followsObjects,
+    List<Box> excluded,
     Optional<Path> crops,
     Optional<Path> annotated) {
 

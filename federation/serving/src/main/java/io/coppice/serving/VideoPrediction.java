@@ -5,7 +5,6 @@ import io.coppice.common.Figures;
 import io.coppice.common.Numbers;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
-import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.predict.Model;
 import io.coppice.learning.predict.ObjectTracker;
@@ -26,6 +25,7 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 
 /** Answers the frames of a video while they arrive, and says when the answer changes. */
 public final class VideoPrediction implements AutoCloseable {
@@ -45,6 +46,24 @@ public final class VideoPrediction implements AutoCloseable {
    * ends.
    */
   private static final Duration COLLECTION = Duration.ofSeconds(30);
+
+  /** A warning that still applies is repeated after this time. */
+  private static final Duration REMINDER = Duration.ofHours(1);
+
+  /** Retrying would not help, and cameras lock an account after a few wrong passwords. */
+  private static final Pattern REFUSED = Pattern.compile("401 Unauthorized|Protocol not found");
+
+  private static final Diagnostic TOO_SLOW =
+      Diagnostic.warning(
+              "skipped-frames",
+              "This machine cannot keep up with the video, so it skips frames and may miss objects.")
+          .withRemedy("Lower the camera's resolution or frame rate.");
+  private static final Diagnostic STARVED =
+      Diagnostic.warning(
+              "late-frames",
+              "Frames arrive more slowly than their timestamps say, so events may be late.")
+          .withRemedy(
+              "If this machine or the network is overloaded, lower the camera's resolution.");
 
   private static final Duration PAUSE = Duration.ofSeconds(1);
   private static final DateTimeFormatter CLOCK =
@@ -62,7 +81,8 @@ public final class VideoPrediction implements AutoCloseable {
   private final Map<String, RegionAnswer> regions = new LinkedHashMap<>();
   private final PrintWriter changes;
   private final PrintWriter err;
-  private final Set<Diagnostic> told = new HashSet<>();
+  private final Map<Diagnostic, Instant> told = new HashMap<>();
+  private final RecentFrames recent = new RecentFrames();
 
   /** What the last frames took. The first ones wait for the compiler. */
   private final double[] nanos = new double[100];
@@ -72,7 +92,15 @@ public final class VideoPrediction implements AutoCloseable {
   private long taken;
   private long lastMillis;
   private long collectedAt = System.nanoTime();
-  private boolean hasSignal;
+
+  /** The time that events show: since the start of a file, or since 1970 for a live source. */
+  private long shownMillis;
+
+  /** The size of the first frame. Regions refer to it, so later frames are scaled to it. */
+  private Optional<Box> picture = Optional.empty();
+
+  /** Why there is no signal, as far as the user was told. */
+  private final Set<String> outage = new HashSet<>();
 
   /**
    * @param current empty only to follow objects without names
@@ -119,6 +147,7 @@ public final class VideoPrediction implements AutoCloseable {
     ObjectTracker tracker =
         UserError.reading(
             "--objects", () -> model().map(ObjectTracker::new).orElseGet(ObjectTracker::new));
+    tracker.exclude(options.excluded());
     Optional<Path> folder = options.crops();
     try {
       return new ObjectEvents(
@@ -137,7 +166,8 @@ public final class VideoPrediction implements AutoCloseable {
    * @param rows gets the answer to every frame at once, as CSV or JSON lines
    * @param topic gets each event as a line of JSON
    * @param silence after which a live source counts as broken
-   * @throws UserError if ffmpeg is missing, or the source does not give a first frame
+   * @throws UserError if ffmpeg is missing, a file has no frame, or a stream refuses the password
+   *     at the start
    */
   public void run(
       Writer rows, boolean isJson, Writer topic, Duration silence, BooleanSupplier isStopped)
@@ -164,21 +194,28 @@ public final class VideoPrediction implements AutoCloseable {
   private Optional<String> watch(
       PredictionWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
-    Optional<ImageInput> input =
-        trained().filter(_ -> options.needsOnlyInput()).map(TrainedModel::imageInput);
-    try (Ffmpeg video = new Ffmpeg(source, input)) {
+    String scaling =
+        trained()
+            .filter(_ -> options.needsOnlyInput())
+            .map(own -> Ffmpeg.fitting(own.imageInput()))
+            .or(() -> picture.map(Ffmpeg::scaledTo))
+            .orElse(Ffmpeg.FULL_SIZE);
+    LiveClock clock = new LiveClock(lastMillis + PAUSE.toMillis(), source.maxBacklogMillis());
+    try (Ffmpeg video = new Ffmpeg(source, scaling)) {
       long before = frames;
       long heard = System.nanoTime();
       while (!video.hasEnded() && !isStopped.getAsBoolean()) {
         Optional<Timed> next = video.poll();
         if (next.isPresent()) {
           Frame frame = next.get().frame();
-          frames = before + next.get().number();
           if (regions.containsKey(WHOLE)) {
             noteCutOff(video.proportions().orElse((double) frame.width() / frame.height()));
           }
-          answer(frame, next.get().millis(), writer);
-          rows.flush();
+          boolean isReplayed = source.isPlaylist() && !recent.add(frame) && frames == before;
+          if (!isReplayed && advance(clock, next.get().millis(), heard)) {
+            answer(frame, writer);
+            rows.flush();
+          }
           heard = System.nanoTime();
           if (heard - collectedAt > COLLECTION.toNanos()) {
             System.gc();
@@ -192,18 +229,39 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
+  /** Counts a frame and takes its time. Returns false if it must be skipped. */
+  private boolean advance(LiveClock clock, long stamp, long idleSinceNanos) {
+    frames++;
+    if (!source.isLive()) {
+      lastMillis = stamp;
+      shownMillis = stamp;
+      return true;
+    }
+    long now = System.currentTimeMillis();
+    clock.next(stamp, now - (System.nanoTime() - idleSinceNanos) / 1_000_000, now);
+    lastMillis = clock.millis();
+    shownMillis = clock.timeOfDay();
+    if (clock.isBehind() || clock.isStarved()) {
+      tell(clock.isBehind() ? TOO_SLOW : STARVED);
+    }
+    return !clock.isBehind();
+  }
+
   private void ended(Optional<String> problem) {
     String why = problem.orElse("it has ended");
-    if (frames == 0) {
+    if (frames == 0 && (!source.isLive() || REFUSED.matcher(why).find())) {
       throw UserError.badInput("--video: No frame can be read from %s (%s).", source.name(), why);
     }
-    if (source.isLive() && hasSignal) {
-      hasSignal = false;
+    if (source.isLive() && outage.isEmpty()) {
       regions.values().forEach(RegionAnswer::forget);
-      lastMillis = System.currentTimeMillis();
+      shownMillis = System.currentTimeMillis();
       show(new VideoEvent("no signal", "(no signal)"));
       counts.setFault(Optional.of("No signal from " + source.name() + "."));
-      err.printf("Lost %s (%s). Opening it again until it is back.%n", source.name(), why);
+    }
+    if (source.isLive() && outage.add(why)) {
+      err.println(
+          Diagnostic.warning(
+              "no-signal", "No signal from %s (%s). Coppice keeps trying.", source.name(), why));
     } else if (!source.isLive() && problem.isPresent()) {
       err.println(
           Diagnostic.warning(
@@ -214,11 +272,16 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void answer(Frame frame, long millis, PredictionWriter writer) throws IOException {
+  private void answer(Frame frame, PredictionWriter writer) throws IOException {
     long start = System.nanoTime();
-    lastMillis = millis;
-    hasSignal = true;
-    counts.setFault(Optional.empty());
+    if (picture.isEmpty()) {
+      picture = Optional.of(frame.box());
+      checkExcluded(frame.box());
+    }
+    if (counts.setFault(Optional.empty())) {
+      outage.clear();
+      err.printf("Receiving frames from %s.%n", source.name());
+    }
     if (source.isLive() && current.isPresent() && current.get().refresh()) {
       objects.ifPresent(own -> own.use(current.get().model()));
     }
@@ -231,7 +294,7 @@ public final class VideoPrediction implements AutoCloseable {
     for (TrackedObject object :
         objects.isEmpty()
             ? List.<TrackedObject>of()
-            : objects.get().next(frame, millis, this::show)) {
+            : objects.get().next(frame, lastMillis, this::show)) {
       Prediction vote = object.prediction();
       note(vote);
       writer.write(
@@ -253,7 +316,17 @@ public final class VideoPrediction implements AutoCloseable {
     nanos[(int) (taken++ % nanos.length)] = (double) (System.nanoTime() - start);
     if (annotated.isPresent()) {
       drawings.forEach(Runnable::run); // only now, because the model must not see them
-      annotated.get().write(frame, millis);
+      annotated.get().write(frame, lastMillis);
+    }
+  }
+
+  private void checkExcluded(Box frame) {
+    for (Box area : options.excluded()) {
+      if (area.overlap(frame) == 0 || area.contains(frame)) {
+        throw UserError.badInput(
+            "--exclude is %s; it must cover a part of the frame of %d x %d pixels.",
+            area, frame.width(), frame.height());
+      }
     }
   }
 
@@ -327,11 +400,11 @@ public final class VideoPrediction implements AutoCloseable {
   }
 
   private Object when() {
-    return source.isLive() ? time(lastMillis) : BigDecimal.valueOf(lastMillis, 3);
+    return source.isLive() ? time(shownMillis) : BigDecimal.valueOf(shownMillis, 3);
   }
 
   private void show(VideoEvent event) {
-    changes.printf("%s  %s%n", time(lastMillis), event.text());
+    changes.printf("%s  %s%n", time(shownMillis), event.text());
     event
         .with(source.isLive() ? "time" : "seconds", when())
         .with("model", current.map(CurrentModel::name).orElse(null));
@@ -345,7 +418,7 @@ public final class VideoPrediction implements AutoCloseable {
   private void note(Prediction prediction) {
     counts.add(prediction);
     if (prediction.isDark()) {
-      tellOnce(
+      tell(
           Diagnostic.warning(
               "dark",
               "Some pictures are much darker than the training photos, so their answers may be wrong."));
@@ -355,7 +428,7 @@ public final class VideoPrediction implements AutoCloseable {
   private void noteCutOff(double proportions) {
     double share = model().orElseThrow().cutOff(proportions);
     if (share > Regions.NEGLIGIBLE) {
-      tellOnce(
+      tell(
           Diagnostic.info(
               Regions.cutOff("each frame", share)
                   + " Name another part with "
@@ -364,8 +437,10 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void tellOnce(Diagnostic sentence) {
-    if (told.add(sentence)) {
+  private void tell(Diagnostic sentence) {
+    Instant last = told.get(sentence);
+    if (last == null || (sentence.isWarning() && last.plus(REMINDER).isBefore(Instant.now()))) {
+      told.put(sentence, Instant.now());
       err.println(sentence);
     }
   }

@@ -1,8 +1,13 @@
 package io.coppice.serving;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.coppice.run.user.UserError;
 import java.io.File;
+import java.net.URLEncoder;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * A video file, a camera or a network stream.
@@ -16,6 +21,15 @@ public record VideoSource(String name, boolean isLive, List<String> options, Str
   private static final String CAMERA = "camera:";
   private static final String ADDRESS = "(?s)\\w{3,}:/.*";
   private static final String DEVICE = "/dev/(video|v4l/).*";
+
+  /** Unlike a user's name or a piece of a password, a host usually has a dot. */
+  private static final String HOST = "(?:[\\w-]+(?:\\.[\\w-]+)+|localhost|\\[[\\w:]+])(?::\\d+)?/";
+
+  /**
+   * A password ends at the first @ before a host, or else at the last @. A path may have one, too.
+   */
+  private static final Pattern PASSWORD =
+      Pattern.compile("(?s)\\w+://(?!" + HOST + ")[^:/]*:(.*?(?=@" + HOST + ")|.*(?=@))");
 
   /** Whether something that was given as other data looks like a video. */
   public static boolean isMeant(String given) {
@@ -37,7 +51,7 @@ public record VideoSource(String name, boolean isLive, List<String> options, Str
       // Over UDP, lost packets smear the picture.
       List<String> options =
           given.startsWith("rtsp:") ? List.of("-rtsp_flags", "prefer_tcp") : List.of();
-      return new VideoSource("the stream", true, options, given);
+      return new VideoSource("the stream", true, options, withEncodedPassword(given));
     }
     if (given.equals("-")) {
       return new VideoSource("standard input", false, List.of(), "pipe:0");
@@ -50,6 +64,27 @@ public record VideoSource(String name, boolean isLive, List<String> options, Str
           given.replaceFirst(":.*@", ":***@"));
     }
     return new VideoSource(given, false, List.of(), "file:" + given);
+  }
+
+  /** Percent-encodes the password, unless the user has done so. */
+  private static String withEncodedPassword(String address) {
+    Matcher password = PASSWORD.matcher(address);
+    if (!password.lookingAt() || password.group(1).matches("([^%/?#@\\s]|%\\p{XDigit}{2})*")) {
+      return address;
+    }
+    return address.substring(0, password.start(1))
+        + URLEncoder.encode(password.group(1), UTF_8).replace("+", "%20")
+        + address.substring(password.end(1));
+  }
+
+  /** Whether it is HLS or DASH. */
+  boolean isPlaylist() {
+    return isLive && input.matches("(?is).*\\.(m3u8|mpd)\\b.*");
+  }
+
+  /** How long frames may wait. A device buffers only a few, and drops the others without a word. */
+  long maxBacklogMillis() {
+    return input.matches(ADDRESS) ? 3000 : 500;
   }
 
   private static VideoSource camera(String name, String device, String system) {

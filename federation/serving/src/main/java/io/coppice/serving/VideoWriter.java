@@ -43,7 +43,7 @@ final class VideoWriter implements AutoCloseable {
   }
 
   /**
-   * @throws UserError if ffmpeg fails, or the frames change their size
+   * @throws UserError if ffmpeg fails
    */
   void write(Frame frame, long millis) throws IOException {
     long gap = Math.clamp(millis - lastMillis, 1, LONGEST_GAP_MILLIS);
@@ -52,10 +52,7 @@ final class VideoWriter implements AutoCloseable {
       first = new Frame(frame.width(), frame.height(), frame.rgb().clone());
       return;
     }
-    if (!frame.box().equals(first.box())) {
-      throw UserError.failed(
-          "--annotate: The frames have changed their size, so %s ends here.", file);
-    }
+
     if (process == null) {
       // Times have whole milliseconds, which cannot tell 59 frames per second from 60.
       rate =

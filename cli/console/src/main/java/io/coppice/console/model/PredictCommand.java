@@ -59,6 +59,9 @@ public final class PredictCommand extends Subcommand {
   @Option(names = "--objects", negatable = true)
   private Boolean objects;
 
+  @Option(names = "--exclude", paramLabel = "BOX")
+  private List<String> excluded = new ArrayList<>();
+
   @Option(names = "--annotate", paramLabel = "FILE")
   private Path annotated;
 
@@ -101,9 +104,10 @@ public final class PredictCommand extends Subcommand {
           "Name the new data with either --data or --video; 'coppice model benchmark' measures"
               + " speed.");
     }
-    if (video == null && (objects != null || annotated != null || crops != null)) {
+    if (video == null
+        && (objects != null || annotated != null || crops != null || !excluded.isEmpty())) {
       throw UserError.badInput(
-          "--objects, --annotate and --crops need --video; in photos, name a --region.");
+          "--objects, --exclude, --annotate and --crops need --video; in photos, name a --region.");
     }
     if (kafkaConfig != null && !isTopic(data) && !isTopic(predictions)) {
       throw UserError.badInput(
@@ -194,7 +198,7 @@ public final class PredictCommand extends Subcommand {
     if (crops != null && Boolean.FALSE.equals(objects)) {
       throw UserError.badInput("--crops saves objects, so leave --no-objects out.");
     }
-    Map<String, Box> named = Regions.parse(regions);
+    Map<String, Box> named = Regions.parse("--region", regions);
     Optional<CurrentModel> model = readVideoModel();
     boolean namesObjects = model.filter(own -> own.card().model().namesObjects()).isPresent();
     if (objects == null && namesObjects) {
@@ -205,8 +209,12 @@ public final class PredictCommand extends Subcommand {
         new VideoOptions(
             named,
             objects != null ? objects : namesObjects || crops != null,
+            List.copyOf(Regions.parse("--exclude", excluded).values()),
             Optional.ofNullable(crops),
             Optional.ofNullable(annotated));
+    if (!excluded.isEmpty() && !options.followsObjects()) {
+      throw UserError.badInput("--exclude applies only to moving objects, so it needs --objects.");
+    }
     boolean printsRows = json && predictions == null;
     // The signal is closed last, so that the process lives until its files are complete.
     try (StopSignal stop = new StopSignal(() -> {}, STOP_SECONDS);
@@ -294,7 +302,7 @@ public final class PredictCommand extends Subcommand {
     }
     Path path = Path.of(data);
     checkNotOverwritten("--predictions", file.orElse(null), path);
-    Map<String, Box> named = Regions.parse(regions);
+    Map<String, Box> named = Regions.parse("--region", regions);
     boolean isPipe = Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
     boolean isFile = !isPipe && !data.equals("-");
     if (isFile) {

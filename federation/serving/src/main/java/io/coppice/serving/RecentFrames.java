@@ -1,0 +1,27 @@
+package io.coppice.serving;
+
+import io.coppice.learning.data.image.Frame;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import java.util.zip.CRC32C;
+
+/** Recognises frames that come again, because a playlist is reopened at its older segments. */
+final class RecentFrames {
+
+  /** Several minutes, which is longer than a live playlist. */
+  private static final int MAX = 10_000;
+
+  private final SequencedSet<Long> checksums = new LinkedHashSet<>();
+
+  /** Remembers a frame, and returns whether it is new. */
+  boolean add(Frame frame) {
+    CRC32C checksum = new CRC32C();
+    checksum.update(frame.rgb());
+    boolean isNew = !checksums.contains(checksum.getValue());
+    checksums.addLast(checksum.getValue());
+    if (checksums.size() > MAX) {
+      checksums.removeFirst();
+    }
+    return isNew;
+  }
+}
