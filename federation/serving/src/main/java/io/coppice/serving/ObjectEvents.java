@@ -125,7 +125,7 @@ final class ObjectEvents {
     }
     if (blindFrames > 0) {
       sentences.add(
-          "Skipped %s that were black, or in which most of the picture changed."
+          "Skipped %s in which the picture was black, or had mostly changed."
               .formatted(Figures.count(blindFrames, "frame")));
     }
     crops.ifPresent(

@@ -47,7 +47,11 @@ public final class TrackCrops implements AutoCloseable {
     final List<BufferedImage> images = new ArrayList<>();
     @Nullable BufferedImage background;
     String className = Images.UNSORTED;
-    boolean isInside;
+
+    /** The areas of its largest box, and of the last one inside the picture; 0 without one. */
+    double largest;
+
+    double whole;
     long seenAt;
     long frames;
     long stride = 1;
@@ -110,14 +114,18 @@ public final class TrackCrops implements AutoCloseable {
 
   /** Keeps crops that are evenly spread over a track of unknown length. */
   private static void keep(Crops crops, Frame frame, Box box, List<TrackedObject> objects) {
+    crops.largest = Math.max(crops.largest, box.area());
     boolean isInside = !box.touches(frame.box());
-    if (isInside && !crops.isInside) {
-      crops.isInside = true;
+    if (isInside && crops.whole > 0) {
+      crops.whole = box.area();
+    } else if (isInside && 2 * box.area() > crops.largest) { // a smaller box is only a piece
+      crops.whole = box.area();
       crops.images.clear();
       crops.frames = 0;
       crops.stride = 1;
     }
-    if (isInside != crops.isInside || crops.frames++ % crops.stride != 0) {
+    // Somebody may stand at the edge for long, and still be nearly whole.
+    if (box.area() < 0.7 * crops.whole || crops.frames++ % crops.stride != 0) {
       return;
     }
     crops.images.add(frame.crop(box, SIDE));
