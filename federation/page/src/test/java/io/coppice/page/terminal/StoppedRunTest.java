@@ -3,18 +3,26 @@ package io.coppice.page.terminal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.learning.model.Mask;
+import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.view.EventText;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.AgentAccepted;
+import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contributor;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrustedRecords;
@@ -22,14 +30,18 @@ import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.jline.utils.AttributedString;
 import org.junit.jupiter.api.Test;
 
-/** A stopped run does not look stuck. */
+/** A stopped or finished run does not look stuck. */
 class StoppedRunTest {
 
   private final StringWriter printed = new StringWriter();
@@ -77,6 +89,60 @@ class StoppedRunTest {
             .extracting(AttributedString::toString)
             .noneMatch(line -> line.contains("stopped"));
       }
+    }
+  }
+
+  @Test
+  void onlyTheOwnerOfTheEvaluatorWaitsLongForIt() throws Exception {
+    TrustedRecords.register();
+    try (EmbeddedCluster embedded =
+        EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
+      EventLog log = EventLog.of(embedded.config());
+      RunDefinition run =
+          log.define(
+              Definitions.run("late").setSignatures(SignatureRule.OPTIONAL).setRounds(1).build());
+      finishLongAgo(log, run);
+      try (RunView view = new RunView(log, run)) {
+        AtomicInteger looks = new AtomicInteger();
+        RunDisplay.watch(view, false, () -> false, new PrintWriter(printed));
+        RunDisplay.watch(view, true, () -> looks.incrementAndGet() == 3, new PrintWriter(printed));
+
+        assertThat(looks).hasValue(3);
+      }
+    }
+  }
+
+  private static void finishLongAgo(EventLog log, RunDefinition run) {
+    RunState state = new RunState(run);
+    ByteBuffer none = ByteBuffer.allocate(0);
+    Mask full = Mask.full(run.layout());
+    MaskPublished mask = new MaskPublished();
+    mask.setLayers(LogTensors.toLog(full));
+    mask.setActiveParameters(full.activeParameters());
+    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "ledger", run.id())) {
+      Consumer<Object> ledger =
+          event -> {
+            state.apply(new LedgerEntry(run.id(), event));
+            append(writer, log.serdes(), run, event);
+          };
+      ledger.accept(new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+      List<Contributor> all = new ArrayList<>();
+      for (String agent : List.of("a", "b")) {
+        ledger.accept(new AgentAccepted(agent, none, 100, 100L, Instant.EPOCH));
+        all.add(new Contributor(agent, 100L, ByteBuffer.allocate(ContentDigest.BYTES)));
+      }
+      ledger.accept(state.opening(Instant.EPOCH).orElseThrow());
+      ledger.accept(
+          state.closing(
+              CloseReason.ALL_REPORTED,
+              all,
+              run.shape(0, mask),
+              Instant.EPOCH,
+              none,
+              none,
+              none,
+              0));
+      ledger.accept(state.finishing(Instant.EPOCH, none));
     }
   }
 
