@@ -241,6 +241,17 @@ class AgreedSchemaTest {
         .contains(new SchemaDifference.CategoriesAsNumbers("dose"));
   }
 
+  @Test
+  void mappedNumbersAreNoBadExport() throws IOException {
+    List<String> lines =
+        table("patient", ";").stream()
+            .map(row -> row.replace("ill", "1").replace("well", "0"))
+            .toList();
+    agree("a.csv", lines);
+    clinic.options("classes: {0: well, 1: ill}");
+    assertThat(restartWith(lines).newest().spec().classes()).containsExactly("ill", "well");
+  }
+
   private ConsentDecision decide(LocalDataSource data, DataSpec wanted) {
     return clinic
         .consent()

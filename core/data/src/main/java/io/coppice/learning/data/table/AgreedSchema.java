@@ -80,13 +80,13 @@ public record AgreedSchema(
               options.about(title),
               column.role(),
               ExpectedSchema.kind(column, people),
-              column.isNumber(),
+              column.original().isNumber(),
               column.holdsCodes(),
               column.hasWords(),
               column.isMostlyFilled(people),
               column.agreed().map(Guess::unique).orElse(column.different() == column.filled()),
               isAdded && !options.mentions(title),
-              column.range().getCount()));
+              column.original().range().getCount()));
     }
     return new AgreedSchema(
         table.formats(),
@@ -113,14 +113,14 @@ public record AgreedSchema(
       throw misfit(
           table.file(), "%,d rows are broken; %s".formatted(broken.size(), broken.getFirst()));
     }
-    for (Column column : table.columns()) {
+    for (Column column : table.columns().stream().map(Column::original).toList()) {
       long numbers = column.range().getCount();
       if (column
           .agreed()
           .filter(
               guess ->
                   guess.role == ColumnRole.VALUES
-                      && guess.kind == ExpectedSchema.Kind.NUMBERS
+                      && guess.numeric
                       && isDamaged(
                           numbers,
                           column.filled() - numbers - column.count(MissingValues::isNoNumber),

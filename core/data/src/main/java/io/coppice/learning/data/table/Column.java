@@ -392,7 +392,7 @@ final class Column {
    */
   boolean isNumber() {
     return isDeclared(ColumnSchema.Kind.NUMBER)
-        || (agreed.isPresent() && agreed.get().numeric())
+        || (original == this && agreed.isPresent() && agreed.get().numeric())
         || (looksNumeric() && !holdsCodes());
   }
 

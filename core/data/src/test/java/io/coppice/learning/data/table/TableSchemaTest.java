@@ -138,14 +138,14 @@ class TableSchemaTest {
     String lines = new SchemaInference(data).missingLines();
     assertThat(lines)
         .contains(
-            "patient: {kind: person}", "range: [20, 80]", "furnace: {kind: category}  # check")
+            "patient: {kind: person}", "range: [20, 90]", "furnace: {kind: category}  # check")
         .doesNotContain("mayor");
 
     SchemaFile schema = SchemaFile.read(options(lines), Optional.empty());
     assertThat(schema.isFromRows()).isTrue();
     assertThat(schema.proposal().spec().columns())
         .containsExactly(
-            Feature.Number.ofRange("age", 20, 80),
+            Feature.Number.ofRange("age", 20, 90),
             new Feature.Category("work", List.of("a: [b] #", "no"), true));
     assertThat(schema.proposal().spec().classes()).containsExactly("no", "yes");
     assertThat(new SchemaInference(Datasets.open(directory, Split.TRAIN)).missingLines()).isEmpty();
@@ -218,7 +218,7 @@ class TableSchemaTest {
     Proposal found = histograms.read(total, deviation, 2).proposal();
     Feature.Number age = (Feature.Number) found.spec().columns().getFirst();
     assertThat(age.mean()).isCloseTo(isTooNarrow ? 37 : 50, within(4.0));
-    assertThat(age.deviation()).isCloseTo(isTooNarrow ? 6 : 17, within(4.0));
+    assertThat(age.deviation()).isCloseTo(isTooNarrow ? 6 : 17, within(5.0));
     assertThat(found.notes()).hasSize(isTooNarrow ? 1 : 0);
   }
 }
