@@ -8,6 +8,7 @@ import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.validation.Steering;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LongSums;
@@ -75,11 +76,16 @@ public final class SettingsText {
                 Figures.count(agents, "agent"),
                 agents == 1 ? "trains" : "train",
                 own.getArchitecture().getNetwork(),
-                Figures.count(run.layout().size(), "parameter"),
-                own.getEvaluation().getPatience() > 0 ? "up to " : "",
+                run.isSteered()
+                    ? own.getPruning().getWidth() + " neurons per layer"
+                    : Figures.count(run.layout().size(), "parameter"),
+                own.getEvaluation().getPatience() > 0 || run.isSteered() ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
                 task),
-        pruning(own.getPruning(), run.continuesFrom().isPresent()));
+        Steering.maySize(run, 0) && run.isSteered()
+            ? "The partners' validation decides its width, up to %d (--max-width)."
+                .formatted(own.getPruning().getMaxWidth())
+            : pruning(own.getPruning(), run.continuesFrom().isPresent()));
   }
 
   private static String pruning(PruningPolicy pruning, boolean continues) {
