@@ -84,9 +84,9 @@ class PrunedRunTest {
     }
   }
 
-  /** Random labels can only be learnt by heart, so the validation error rises. */
+  /** The labels are random. An open run has no secret randomness, so this always ends alike. */
   @Test
-  void validationEndsARunThatOverfits() throws Exception {
+  void validationEndsARunThatGainsNothing() throws Exception {
     List<String> rows = table(1500, 1);
     Random random = new Random(1);
     rows.replaceAll(row -> row.replaceFirst("(ill|well)$", random.nextBoolean() ? "ill" : "well"));

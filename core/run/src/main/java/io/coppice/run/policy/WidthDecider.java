@@ -29,6 +29,9 @@ final class WidthDecider implements Decider {
   /** Each stall halves the learning rate, and this one ends the run. */
   private static final int LAST_STALL = 4;
 
+  /** From so many windows in a row without progress, each one is a stall, too. */
+  private static final int PLATEAU = 12;
+
   // Differences of the relative error.
   private static final double LEAD_TO_GROW = 0.01;
   private static final double LEAD_TO_STAY = 0.004;
@@ -45,6 +48,7 @@ final class WidthDecider implements Decider {
   private int width;
   private int ceiling;
   private int stalls;
+  private int flatWindows;
 
   WidthDecider(RunDefinition run) {
     this.run = run;
@@ -93,7 +97,8 @@ final class WidthDecider implements Decider {
       double reached =
           window.stream().mapToDouble(ValidationSums::relativeError).average().orElseThrow();
       double progress = lowest - reached;
-      stalls += progress < -RISE ? 1 : 0;
+      flatWindows = progress < RISE ? flatWindows + 1 : 0;
+      stalls += progress < -RISE || flatWindows >= PLATEAU ? 1 : 0;
       if (Double.isFinite(progress) && stalls < LAST_STALL && Steering.maySize(run, round)) {
         resize((previous.lead() + sums.lead()) / 2, progress);
       }
