@@ -3,6 +3,7 @@ package io.coppice.benchmarks;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -92,10 +93,15 @@ public final class TableBenchmark implements Callable<Integer> {
     int exitCode = 0;
     for (Path table : folders()) {
       try {
-        Collection<int[]> sites =
-            Partitioners.parse(BY_SITE).sites(Datasets.open(table, Split.TRAIN)).values();
+        Dataset rows = Datasets.open(table, Split.TRAIN);
+        Collection<int[]> sites = Partitioners.parse(BY_SITE).sites(rows).values();
+        boolean sharesPeople =
+            sites.stream().mapToInt(own -> rows.subset(own).records().length).sum()
+                > rows.records().length;
         for (String epsilon : epsilons) {
-          printRow(table, partners(sites, epsilon), epsilon);
+          // Noise does not cover a person at two sites, so such people are dealt out at random.
+          String partition = sharesPeople && !epsilon.equals("none") ? "iid" : BY_SITE;
+          printRow(divided(table, partition), partners(sites, epsilon), epsilon);
         }
       } catch (UserError | RefusedException | IllegalArgumentException e) {
         System.err.println(table + ": " + e.getMessage());
@@ -122,7 +128,7 @@ public final class TableBenchmark implements Callable<Integer> {
     return (int) Math.min(large, DefinitionValidator.MAX_KEEPERS);
   }
 
-  private void printRow(Path table, int partners, String epsilon)
+  private void printRow(LocalData.Options table, int partners, String epsilon)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     List<TableScore> scores = new ArrayList<>();
@@ -133,13 +139,14 @@ public final class TableBenchmark implements Callable<Integer> {
     }
     if (reports != null) {
       Path file =
-          Files.createDirectories(reports).resolve(table.getFileName() + "-" + epsilon + ".json");
+          Files.createDirectories(reports)
+              .resolve(table.path().getFileName() + "-" + epsilon + ".json");
       new ObjectMapper().writeValue(file.toFile(), scores);
     }
     System.out.printf(
         Locale.ROOT,
         "| %s | %s | %s | %.3f | %s | %s | %s | %s | %.2f | %.0f | %.0f |%n",
-        table.getFileName(),
+        table.path().getFileName(),
         epsilon,
         scores.getFirst().metric(),
         mean(scores, TableScore::score),
@@ -161,14 +168,15 @@ public final class TableBenchmark implements Callable<Integer> {
         .set("agents.expected=" + partners);
   }
 
-  static LocalData.Options bySite(Path table) {
-    return new LocalData.Options(table, 1, Optional.of(BY_SITE), Optional.empty());
+  static LocalData.Options divided(Path table, String partition) {
+    return new LocalData.Options(table, 1, Optional.of(partition), Optional.empty());
   }
 
   /** Plans and trains as the demo does, with statistics first. */
-  static TableScore measure(Path table, Overrides given, int seed) throws InterruptedException {
+  static TableScore measure(LocalData.Options table, Overrides given, int seed)
+      throws InterruptedException {
     SplittableRandom random = new SplittableRandom(seed);
-    LocalData data = new LocalData(bySite(table), given, Purpose.EXPERIMENT);
+    LocalData data = new LocalData(table, given, Purpose.EXPERIMENT);
     List<AgentData> shares = data.share(data.plan().definition());
     if (given.hasDifferentialPrivacy() && data.statistics().isPresent()) {
       RunDefinition counting = RunDefinition.of(data.statistics().orElseThrow(), 0);

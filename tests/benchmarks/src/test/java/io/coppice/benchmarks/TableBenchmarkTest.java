@@ -36,7 +36,7 @@ class TableBenchmarkTest {
   /**
    * @param label follows from a column with a long tail
    */
-  private Path table(int rows, DoubleFunction<Object> label) throws IOException {
+  private LocalData.Options table(int rows, DoubleFunction<Object> label) throws IOException {
     Stream<String> lines =
         IntStream.range(0, rows)
             .mapToObj(
@@ -45,9 +45,11 @@ class TableBenchmarkTest {
                   return "s%d,%s,%s,%s"
                       .formatted(i % 3, (float) rain, random.nextFloat(), label.apply(rain));
                 });
-    return Files.write(
-        directory.resolve("table.csv"),
-        Stream.concat(Stream.of("site,rain,wind,label"), lines).toList());
+    Path file =
+        Files.write(
+            directory.resolve("table.csv"),
+            Stream.concat(Stream.of("site,rain,wind,label"), lines).toList());
+    return TableBenchmark.divided(file, "by:site");
   }
 
   /**
@@ -58,13 +60,11 @@ class TableBenchmarkTest {
   @ParameterizedTest
   @CsvSource({"none, 6", "1, 1.4"})
   void agreesWithARealRun(String epsilon, double tolerance) throws Exception {
-    Path table =
+    LocalData.Options table =
         table(6000, rain -> rain * Math.exp(random.nextGaussian(0, 0.3)) > 1 ? "wet" : "dry");
     LocalData data =
         new LocalData(
-            TableBenchmark.bySite(table),
-            TableBenchmark.given(3, epsilon, 1).set("rounds=4"),
-            Purpose.EXPERIMENT);
+            table, TableBenchmark.given(3, epsilon, 1).set("rounds=4"), Purpose.EXPERIMENT);
     Path log = directory.resolve("log");
     data.prepare("--dir", log, _ -> {});
     PrintWriter silent = new PrintWriter(Writer.nullWriter());
