@@ -120,12 +120,12 @@ final class ObjectEvents {
     List<String> sentences = new ArrayList<>(List.of("Objects: " + Figures.count(appeared) + "."));
     if (!ignored.isEmpty()) {
       sentences.add(
-          "Left out: %s that the model took for background."
+          "Left out: %s that the model took for background, or gave no steady name."
               .formatted(Figures.count(ignored.cardinality(), "track")));
     }
     if (blindFrames > 0) {
       sentences.add(
-          "Skipped %s that were black, or in which most of the picture changed."
+          "Skipped %s in which the picture was black, or had mostly changed."
               .formatted(Figures.count(blindFrames, "frame")));
     }
     crops.ifPresent(
