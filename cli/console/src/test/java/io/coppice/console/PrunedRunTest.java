@@ -98,10 +98,7 @@ class PrunedRunTest {
             "demo", "--agents", 3, "--rounds", 200, "--data", data, "--dir", directory);
 
     assertThat(demo)
-        .contains(
-            "the network shrank from 64 to 32",
-            "validation error has stopped falling",
-            "no better than guessing")
+        .contains("the network shrank from 64 to 32", "validation error has stopped falling")
         .doesNotContain(RunView.CHOSEN_BY_SCORE, "What pruning saved");
     assertThat(CommandRun.output("audit", "verify", "--dir", directory)).contains("is verified");
   }

@@ -161,19 +161,21 @@ public final class DifferencingGuard {
   /**
    * The history of the rows that train while others are held out. Like the next two, it ignores a
    * run's columns.
+   *
+   * @param side only these rows count as copies of each other, or one erasure would renumber many
    */
-  static DifferencingGuard ofTraining(PartnerHome home, Dataset data) {
-    return new DifferencingGuard(home, data, MIN, TRAINING, () -> titles(data));
+  static DifferencingGuard ofTraining(PartnerHome home, Dataset data, Dataset side) {
+    return new DifferencingGuard(home, side, MIN, TRAINING, () -> titles(data));
   }
 
   /** The history of the held-out rows. Of 50 new people, only about five are among them. */
-  static DifferencingGuard ofHeldOut(PartnerHome home, Dataset data) {
-    return new DifferencingGuard(home, data, MIN, HELD_OUT, () -> titles(data));
+  static DifferencingGuard ofHeldOut(PartnerHome home, Dataset data, Dataset side) {
+    return new DifferencingGuard(home, side, MIN, HELD_OUT, () -> titles(data));
   }
 
   /** The history of the held-out rows that had a class of their run. */
-  static DifferencingGuard ofValidated(PartnerHome home, Dataset data) {
-    return new DifferencingGuard(home, data, MIN, VALIDATED, () -> titles(data));
+  static DifferencingGuard ofValidated(PartnerHome home, Dataset data, Dataset side) {
+    return new DifferencingGuard(home, side, MIN, VALIDATED, () -> titles(data));
   }
 
   /** The samples that several histories allow. What one leaves out is a change for the others. */

@@ -301,20 +301,18 @@ public final class LocalDataSource implements PartnerData {
               home.file(SplitStore.FILE)));
     }
     BitSet heldOut = rule.heldOut(data);
-    Dataset usable = usable(data);
     return new AgentData.Split(
         heldOut,
         fitted ->
-            chooseValidation(
-                run, data, usable.where(i -> heldOut.get(usable.position(i))), fitted));
+            chooseValidation(run, data, data.where(i -> heldOut.get(data.position(i))), fitted));
   }
 
   /** Validation sums are public on their own, so the rule of 50 holds for their rows, too. */
   private synchronized Dataset chooseValidation(
       RunDefinition run, Dataset data, Dataset heldOut, Dataset fitted) {
-    DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data);
-    DifferencingGuard ofRuns = DifferencingGuard.ofValidated(home, data);
-    Dataset cohort = all.choose(heldOut);
+    DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data, heldOut);
+    DifferencingGuard ofRuns = DifferencingGuard.ofValidated(home, data, heldOut);
+    Dataset cohort = all.choose(usable(heldOut));
     Dataset chosen = ofRuns.choose(all.within(fitted, cohort));
     if (AgentData.mayValidate(chosen)) {
       all.remember(cohort);
@@ -382,7 +380,7 @@ public final class LocalDataSource implements PartnerData {
     Dataset cohort = all.choose(usable(data));
     List<DifferencingGuard> ofRun = guards(run, data);
     Optional<DifferencingGuard> ofTraining =
-        split.map(_ -> DifferencingGuard.ofTraining(home, data));
+        split.map(rows -> DifferencingGuard.ofTraining(home, data, rows.training(data)));
     Dataset training =
         ofTraining.map(guard -> guard.choose(split.get().training(cohort))).orElse(cohort);
     Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, training));

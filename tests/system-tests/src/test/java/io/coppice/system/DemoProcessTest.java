@@ -89,6 +89,7 @@ class DemoProcessTest {
         log,
         "--agents=2",
         "--rounds=12",
+        "--model=tabular",
         "--pruning=none",
         "--local-steps=50",
         "--set=evaluation.every=1");

@@ -38,6 +38,9 @@ final class WidthDecider implements Decider {
   private static final double CLEAR_PROGRESS = 0.01;
   private static final double RISE = 0.002;
 
+  /** Larger errors swing more by chance, so lead and progress must be larger in proportion. */
+  private static final double STEADY_ERROR = 0.3;
+
   private final RunDefinition run;
   private final List<ValidationSums> window = new ArrayList<>();
   private ValidationSums previous;
@@ -100,7 +103,8 @@ final class WidthDecider implements Decider {
       flatWindows = progress < RISE ? flatWindows + 1 : 0;
       stalls += progress < -RISE || flatWindows >= PLATEAU ? 1 : 0;
       if (Double.isFinite(progress) && stalls < LAST_STALL && Steering.maySize(run, round)) {
-        resize((previous.lead() + sums.lead()) / 2, progress);
+        double swing = Math.max(1, reached / STEADY_ERROR);
+        resize((previous.lead() + sums.lead()) / 2 / swing, progress / swing);
       }
       lowest = Math.min(lowest, reached);
       window.clear();

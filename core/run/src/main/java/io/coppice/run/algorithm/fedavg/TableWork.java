@@ -101,9 +101,8 @@ final class TableWork implements ClientWork {
     double seconds = ClientUpdate.secondsSince(start);
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
     double done = (double) update.steps() / training.getLocalSteps();
-    // A rising validation error mostly means overfitting, so each halving of the rate doubles the
-    // decay.
-    double decay = done * Math.min(MAX_DECAY, run.weightDecay(round) / steering.rate());
+    double decay =
+        done * Math.min(MAX_DECAY, run.weightDecay(round) * steering.rate() * penalty(steering));
     return new ClientUpdate(
         round,
         model.maskVersion(),
@@ -114,6 +113,16 @@ final class TableWork implements ClientWork {
         Optional.of(errors).filter(_ -> run.uploadsIn(round)),
         Optional.empty(),
         Optional.empty());
+  }
+
+  /**
+   * The factor on the weight decay. A stall suggests overfitting, so each one raises it, but only
+   * up to the ratio of noise to signal. Beyond that, the decay itself would raise the error, and
+   * cause the next stall.
+   */
+  private static double penalty(Steering steering) {
+    double error = Math.min(0.99, steering.sums().map(ValidationSums::relativeError).orElse(0.0));
+    return Math.min(1 / (steering.rate() * steering.rate()), Math.max(2, error / (1 - error)));
   }
 
   /** The half's error is published only while a decision needs it. */
