@@ -394,6 +394,30 @@ class VideoPredictionTest {
     assertThat(err.toString()).contains("404", "Receiving frames").doesNotContain("secret");
   }
 
+  @ParameterizedTest
+  @CsvSource({"401", "403"})
+  @Tag("slow")
+  void aCameraThatLaterDeniesAccessIsLeftAlone(int status) throws Exception {
+    Files.move(clip(), directory.resolve("live.mkv"));
+    FutureTask<Void> running = watch(serve() + "live.mkv");
+    Await.until("a frame", () -> changes.toString().contains("red"), err::toString);
+    AtomicInteger denials = new AtomicInteger();
+    server.createContext(
+        "/live.mkv",
+        exchange -> {
+          denials.incrementAndGet();
+          exchange.sendResponseHeaders(status, -1);
+          exchange.close();
+        });
+    Await.until("the pause", () -> err.toString().contains("every 5 minutes"), err::toString);
+    int before = denials.get();
+    Thread.sleep(Duration.ofSeconds(2));
+    stop();
+    running.get();
+
+    assertThat(denials).hasValue(before);
+  }
+
   @Test
   void aWrongPasswordIsNotTriedAgain() {
     assertThatThrownBy(() -> predict(COLOURS, serve().replace("#", "") + "live.mkv"))

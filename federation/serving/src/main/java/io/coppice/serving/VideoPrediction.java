@@ -53,6 +53,11 @@ public final class VideoPrediction implements AutoCloseable {
   /** Retrying would not help, and cameras lock an account after a few wrong passwords. */
   private static final Pattern REFUSED = Pattern.compile("401 Unauthorized|Protocol not found");
 
+  /** Access may come back, but frequent attempts would keep the account locked. */
+  private static final Pattern DENIED = Pattern.compile("401 Unauthorized|403 Forbidden");
+
+  private static final Duration DENIED_PAUSE = Duration.ofMinutes(5);
+
   private static final Diagnostic TOO_SLOW =
       Diagnostic.warning(
               "skipped-frames",
@@ -176,6 +181,7 @@ public final class VideoPrediction implements AutoCloseable {
     events = new PredictionWriter(topic, true, List.of());
     long start = System.nanoTime();
     do {
+      long before = frames;
       Optional<String> problem = watch(writer, rows, silence, isStopped);
       if (objects.isPresent()) {
         objects.get().end(this::show);
@@ -185,9 +191,26 @@ public final class VideoPrediction implements AutoCloseable {
       }
       if (!isStopped.getAsBoolean()) {
         ended(problem);
+        if (source.isLive()
+            && frames == before
+            && problem.filter(DENIED.asPredicate()).isPresent()) {
+          pauseAfterDenial(isStopped);
+        }
       }
     } while (source.isLive() && !isStopped.getAsBoolean());
     summarise((System.nanoTime() - start) / 1e9);
+  }
+
+  private void pauseAfterDenial(BooleanSupplier isStopped) throws InterruptedException {
+    tell(
+        Diagnostic.warning(
+                "access-denied",
+                "The stream denies access, so Coppice tries only every %d minutes.",
+                DENIED_PAUSE.toMinutes())
+            .withRemedy("Check the user name and the password."));
+    for (long left = DENIED_PAUSE.dividedBy(PAUSE); left > 0 && !isStopped.getAsBoolean(); left--) {
+      Thread.sleep(PAUSE);
+    }
   }
 
   /** Opens the source once, and returns what went wrong. */
