@@ -152,7 +152,7 @@ public final class ObjectTracker {
     List<TrackedObject> objects = new ArrayList<>();
     for (Track track : gone) {
       Named own = named.remove(track);
-      if (own.name == null && own.votes.isUnanimous() && !own.isBackground()) {
+      if (own.name == null && own.votes.isConfirmed() && !own.isBackground()) {
         own.name = own.votes.result(); // it was too fast for more votes
         objects.add(new TrackedObject(track.number(), State.APPEARS, track.box(), own.name));
       }

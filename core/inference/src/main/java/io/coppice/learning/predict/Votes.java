@@ -2,6 +2,7 @@ package io.coppice.learning.predict;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.export.Thresholds;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,10 +22,10 @@ final class Votes {
 
   private final Map<String, Double> sums = new LinkedHashMap<>();
   private final Map<Diagnostic, Double> warnings = new LinkedHashMap<>();
+  private final Map<String, Integer> ballots = new HashMap<>();
   private double total;
   private int count;
   private double agreeing;
-  private boolean isDisputed;
   private String leader = "";
   private Prediction result = Prediction.EMPTY;
 
@@ -34,7 +35,7 @@ final class Votes {
   void add(Prediction vote, double size, boolean isCutOff, Thresholds thresholds) {
     String before = result.label();
     average(vote, isCutOff ? CUT_OFF * size : size, thresholds);
-    isDisputed |= count > 0 && !Objects.equals(before, vote.label());
+    ballots.merge(vote.label(), 1, Integer::sum);
     count++;
     if (!Objects.equals(before, result.label())) {
       agreeing = 0;
@@ -48,9 +49,9 @@ final class Votes {
     return agreeing >= STEADY;
   }
 
-  /** Whether there are several votes, and all are for one class. */
-  boolean isUnanimous() {
-    return count > 1 && !isDisputed;
+  /** Whether at least two votes are for the leading class. */
+  boolean isConfirmed() {
+    return ballots.getOrDefault(result.label(), 0) >= 2;
   }
 
   private void average(Prediction vote, double weight, Thresholds thresholds) {
