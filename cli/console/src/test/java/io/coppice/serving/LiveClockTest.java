@@ -38,6 +38,14 @@ class LiveClockTest {
   }
 
   @Test
+  void oneStallDoesNotShiftTheTimesForever() {
+    play(stamp -> stamp < 1000 ? stamp : stamp + 3000, 10);
+
+    assertThat(now - clock.timeOfDay()).isLessThan(1500);
+    assertThat(clock.isStarved()).isFalse();
+  }
+
+  @Test
   void aSlowMachineSkipsEvenlyAndStaysSecondsBehind() {
     play(stamp -> stamp, 80);
 

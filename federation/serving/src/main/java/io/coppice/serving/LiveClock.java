@@ -9,6 +9,9 @@ final class LiveClock {
   /** By how much a frame may be late, even if the source has never paused. */
   private static final long JITTER = 1000;
 
+  /** By how much the longest wait fades, as a share of the time that plays. */
+  private static final double FADING = 0.05;
+
   private final long maxBacklog;
 
   /** By how much the work on recent frames took longer than they play. */
@@ -17,7 +20,9 @@ final class LiveClock {
   /** By how much recent timestamps have fallen behind the time of day. */
   private double drift;
 
-  private long longestWait;
+  /** The longest recent wait for a frame. It fades, so that one stall does not count forever. */
+  private double longestWait;
+
   private long lastStamp;
   private long takenAt;
   private long millis;
@@ -43,11 +48,14 @@ final class LiveClock {
     if (hasStarted) {
       long played = Math.max(0, stamp - lastStamp);
       long waited = now - idleSince;
-      longestWait = Math.max(longestWait, waited);
+      double faded = Math.clamp(longestWait - waited, 0, FADING * played);
+      longestWait = Math.max(longestWait - faded, (double) waited);
       backlog = waited > played ? 0 : Math.max(0, backlog + idleSince - takenAt - played);
       // MJPEG has no timestamps, so ffmpeg invents 25 per second, however few frames come.
-      long missing = Math.max(0, now - backlog - 2 * longestWait - JITTER - timeOfDay - played);
-      drift = Math.max(0, drift + missing - played / 100.0); // no two clocks agree exactly
+      long missing =
+          Math.max(0, now - backlog - Math.round(2 * longestWait) - JITTER - timeOfDay - played);
+      // Making up for an old stall is no drift, and no two clocks agree exactly.
+      drift = Math.max(0, drift + missing - 2 * faded - played / 100.0);
       millis += played + missing;
       timeOfDay = Math.min(now, timeOfDay + played + missing);
     } else {
