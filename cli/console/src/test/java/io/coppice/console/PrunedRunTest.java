@@ -84,9 +84,9 @@ class PrunedRunTest {
     }
   }
 
-  /** Random labels can only be learnt by heart, so the validation error rises. */
+  /** The labels are random. An open run has no secret randomness, so this always ends alike. */
   @Test
-  void validationEndsARunThatOverfits() throws Exception {
+  void validationEndsARunThatGainsNothing() throws Exception {
     List<String> rows = table(1500, 1);
     Random random = new Random(1);
     rows.replaceAll(row -> row.replaceFirst("(ill|well)$", random.nextBoolean() ? "ill" : "well"));
@@ -98,10 +98,7 @@ class PrunedRunTest {
             "demo", "--agents", 3, "--rounds", 200, "--data", data, "--dir", directory);
 
     assertThat(demo)
-        .contains(
-            "the network shrank from 64 to 32",
-            "validation error has stopped falling",
-            "no better than guessing")
+        .contains("the network shrank from 64 to 32", "validation error has stopped falling")
         .doesNotContain(RunView.CHOSEN_BY_SCORE, "What pruning saved");
     assertThat(CommandRun.output("audit", "verify", "--dir", directory)).contains("is verified");
   }

@@ -3,6 +3,7 @@ package io.coppice.benchmarks;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -102,10 +103,15 @@ public final class TableBenchmark implements Callable<Integer> {
     int exitCode = 0;
     for (Path table : folders()) {
       try {
-        Collection<int[]> sites =
-            Partitioners.parse(BY_SITE).sites(Datasets.open(table, Split.TRAIN)).values();
+        Dataset rows = Datasets.open(table, Split.TRAIN);
+        Collection<int[]> sites = Partitioners.parse(BY_SITE).sites(rows).values();
+        boolean sharesPeople =
+            sites.stream().mapToInt(own -> rows.subset(own).records().length).sum()
+                > rows.records().length;
         for (String epsilon : epsilons) {
-          printRow(table, partners(sites, epsilon), epsilon);
+          // Noise does not cover a person at two sites, so such people are dealt out at random.
+          String partition = sharesPeople && !epsilon.equals("none") ? "iid" : BY_SITE;
+          printRow(divided(table, partition), partners(sites, epsilon), epsilon);
         }
       } catch (UserError | RefusedException | IllegalArgumentException e) {
         System.err.println(table + ": " + e.getMessage());
@@ -132,28 +138,29 @@ public final class TableBenchmark implements Callable<Integer> {
     return (int) Math.min(large, DefinitionValidator.MAX_KEEPERS);
   }
 
-  private void printRow(Path table, int partners, String epsilon)
+  private void printRow(LocalData.Options table, int partners, String epsilon)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     List<TableScore> scores = new ArrayList<>();
     for (int seed : seeds) {
       Overrides given = given(partners, epsilon, seed);
       settings.forEach(given::set);
-      LocalData data = new LocalData(bySite(table), given, Purpose.EXPERIMENT);
+      LocalData data = new LocalData(table, given, Purpose.EXPERIMENT);
       if (widening != null) {
-        data.startFrom(schema(table, widening));
+        data.startFrom(schema(table.path(), widening));
       }
       scores.add(measure(data, given, seed));
     }
     if (reports != null) {
       Path file =
-          Files.createDirectories(reports).resolve(table.getFileName() + "-" + epsilon + ".json");
+          Files.createDirectories(reports)
+              .resolve(table.path().getFileName() + "-" + epsilon + ".json");
       new ObjectMapper().writeValue(file.toFile(), scores);
     }
     System.out.printf(
         Locale.ROOT,
         "| %s | %s | %s | %.3f | %s | %s | %s | %s | %.2f | %.0f | %.0f |%n",
-        table.getFileName(),
+        table.path().getFileName(),
         epsilon,
         scores.getFirst().metric(),
         mean(scores, TableScore::score),
@@ -203,16 +210,18 @@ public final class TableBenchmark implements Callable<Integer> {
     }
   }
 
-  static LocalData.Options bySite(Path table) {
-    return new LocalData.Options(table, 1, Optional.of(BY_SITE), Optional.empty());
+  static LocalData.Options divided(Path table, String partition) {
+    return new LocalData.Options(table, 1, Optional.of(partition), Optional.empty());
   }
 
   /** Plans and trains as the demo does, with statistics first. */
-  static TableScore measure(Path table, Overrides given, int seed) throws InterruptedException {
-    return measure(new LocalData(bySite(table), given, Purpose.EXPERIMENT), given, seed);
+  static TableScore measure(LocalData.Options table, Overrides given, int seed)
+      throws InterruptedException {
+    return measure(new LocalData(table, given, Purpose.EXPERIMENT), given, seed);
   }
 
-  static TableScore measure(LocalData data, Overrides given, int seed) throws InterruptedException {
+  private static TableScore measure(LocalData data, Overrides given, int seed)
+      throws InterruptedException {
     SplittableRandom random = new SplittableRandom(seed);
     List<AgentData> shares = data.share(data.plan().definition());
     if (given.hasDifferentialPrivacy() && data.statistics().isPresent()) {

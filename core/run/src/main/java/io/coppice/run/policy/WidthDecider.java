@@ -29,11 +29,17 @@ final class WidthDecider implements Decider {
   /** Each stall halves the learning rate, and this one ends the run. */
   private static final int LAST_STALL = 4;
 
+  /** From so many windows in a row without progress, each one is a stall, too. */
+  private static final int PLATEAU = 12;
+
   // Differences of the relative error.
   private static final double LEAD_TO_GROW = 0.01;
   private static final double LEAD_TO_STAY = 0.004;
   private static final double CLEAR_PROGRESS = 0.01;
   private static final double RISE = 0.002;
+
+  /** Larger errors swing more by chance, so lead and progress must be larger in proportion. */
+  private static final double STEADY_ERROR = 0.3;
 
   private final RunDefinition run;
   private final List<ValidationSums> window = new ArrayList<>();
@@ -45,6 +51,7 @@ final class WidthDecider implements Decider {
   private int width;
   private int ceiling;
   private int stalls;
+  private int flatWindows;
 
   WidthDecider(RunDefinition run) {
     this.run = run;
@@ -93,9 +100,11 @@ final class WidthDecider implements Decider {
       double reached =
           window.stream().mapToDouble(ValidationSums::relativeError).average().orElseThrow();
       double progress = lowest - reached;
-      stalls += progress < -RISE ? 1 : 0;
+      flatWindows = progress < RISE ? flatWindows + 1 : 0;
+      stalls += progress < -RISE || flatWindows >= PLATEAU ? 1 : 0;
       if (Double.isFinite(progress) && stalls < LAST_STALL && Steering.maySize(run, round)) {
-        resize((previous.lead() + sums.lead()) / 2, progress);
+        double swing = Math.max(1, reached / STEADY_ERROR);
+        resize((previous.lead() + sums.lead()) / 2 / swing, progress / swing);
       }
       lowest = Math.min(lowest, reached);
       window.clear();
