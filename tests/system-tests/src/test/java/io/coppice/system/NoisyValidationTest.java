@@ -47,7 +47,6 @@ class NoisyValidationTest extends CoalitionStory {
 
     start("--from last --rounds 3");
     awaitChoice(north, "month-2");
-    System.out.println("DBG " + command("run watch month-1") + command("run watch month-2"));
     assertThat(status("month-2").has("warning")).as(command("run status")).isFalse();
     assertThat(command("run watch month-2"))
         .containsPattern("validation error 0\\.[0-3]\\d+ ± 0\\.0");
@@ -57,7 +56,6 @@ class NoisyValidationTest extends CoalitionStory {
     write(west.file("patients.csv"), HEAD, patients(4, 60));
     start("--from last --rounds 3");
     awaitChoice(north, "month-3");
-    System.out.println("DBG " + command("run watch month-3"));
     assertThat(status("month-3").path("warning").asText()).contains("validation error rose");
     assertThat(joins.get(north).output()).contains("month-3 has failed the partners' validation");
     assertThat(north.file("north/current").toRealPath()).isEqualTo(current);
