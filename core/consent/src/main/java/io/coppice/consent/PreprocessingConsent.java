@@ -213,7 +213,6 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
         agreed()
             .flatMap(one -> one.preprocessing().stream())
             .map(Preprocessing::data)
-            .filter(before -> before.label().equals(spec.label()))
             .flatMap(before -> before.classes().stream())
             .toList();
     return !spec.columns().isEmpty() && !known.isEmpty() && !known.containsAll(spec.classes());

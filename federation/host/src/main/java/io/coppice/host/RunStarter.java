@@ -168,7 +168,10 @@ public final class RunStarter {
     tellAboutData(aboutData);
     tell(plan);
     confirmUnprotected(
-        plan, given, schema.filter(SchemaFile::isFromRows).flatMap(_ -> options.schema()));
+        plan,
+        given,
+        options.data(),
+        schema.filter(SchemaFile::isFromRows).flatMap(_ -> options.schema()));
     if (plan.statistics().isPresent() && options.dryRun()) {
       out.printf(
           "A real start derives the preprocessing from %s of all agents.%n",
@@ -197,7 +200,12 @@ public final class RunStarter {
                     : options.typed())
             .with(next.facts(data, out));
     Plan plan = RunPlanner.plan(given, facts);
-    confirmUnprotected(plan, given, Optional.empty());
+    // A series with noise has had this question about its test data.
+    confirmUnprotected(
+        plan,
+        given,
+        next.previous().hasDifferentialPrivacy() ? options.data() : data,
+        Optional.empty());
     Set<String> lost = lostIds();
     TrainingRun run = plan.named(given.runId().orElseGet(() -> next.id(lost, out::println)));
     var weights = next.addWeights(run);
@@ -209,10 +217,11 @@ public final class RunStarter {
   /**
    * Asks before real rows shape a run with noise. A coalition remembers the answer for each file.
    */
-  private void confirmUnprotected(Plan plan, Overrides given, Optional<Path> schemaFromRows)
+  private void confirmUnprotected(
+      Plan plan, Overrides given, Optional<Path> data, Optional<Path> schemaFromRows)
       throws IOException, InterruptedException {
     List<Path> files =
-        Stream.concat(schemaFromRows.stream(), options.data().stream())
+        Stream.concat(schemaFromRows.stream(), data.stream())
             .filter(file -> coalition.filter(own -> own.acceptsUnprotected(file)).isEmpty())
             .toList();
     if (files.isEmpty() || !RunDefinition.hasDifferentialPrivacy(plan.definition())) {
@@ -222,7 +231,7 @@ public final class RunStarter {
         "The people behind %s get no privacy guarantee, even if they also train: %s are published without noise."
             .formatted(
                 String.join(" and ", files.stream().map(Path::toString).toList()),
-                options.data().isPresent()
+                data.isPresent()
                     ? "classes, categories, ranges and test scores"
                     : "classes, categories and rounded ranges");
     if (options.dryRun() || (options.ifAbsent() && exists(given))) {

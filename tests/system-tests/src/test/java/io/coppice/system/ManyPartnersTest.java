@@ -210,7 +210,7 @@ class ManyPartnersTest {
     invite(30);
     assertThat(
             start(
-                "--run thirty --rounds 3 --model logistic --set privacy.epsilon=8 --set agents.deadline=15s --data "
+                "--run thirty --accept-unprotected --rounds 3 --model logistic --set privacy.epsilon=8 --set agents.deadline=15s --data "
                     + table("operator")))
         .contains("The keepers are p00, p01, p02;", "needs 15 of 30 partners");
 

@@ -114,6 +114,19 @@ public record AgreedSchema(
           table.file(), "%,d rows are broken; %s".formatted(broken.size(), broken.getFirst()));
     }
     for (Column column : table.columns().stream().map(Column::original).toList()) {
+      if (ColumnRole.surelyNamesPeople(column)
+          && !table.options().mentions(column.title())
+          && column
+              .agreed()
+              .filter(guess -> guess.role == ColumnRole.VALUES && !guess.mostlyFilled)
+              .isPresent()) {
+        table
+            .notes()
+            .warnItem(
+                "late-identifier",
+                "%s was nearly empty when you agreed, so it counts as a feature. If it identifies people, add 'together: COLUMN' to data.yaml.",
+                column.title());
+      }
       long numbers = column.range().getCount();
       if (column
           .agreed()

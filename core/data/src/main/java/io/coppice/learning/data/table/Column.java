@@ -157,11 +157,13 @@ final class Column {
     int changed = 0;
     for (int row = 0; row < size; row++) {
       if (!schema.values().isEmpty() && word(row) != EMPTY && !listed.contains(text(row))) {
+        keepOriginal();
         words[row] = EMPTY;
         numbers[row] = Float.NaN;
         missing++;
         changed++;
       } else if (Math.abs(schema.clip(numbers[row]) - numbers[row]) > 0) {
+        keepOriginal();
         numbers[row] = schema.clip(numbers[row]);
         changed++;
       }
@@ -262,6 +264,27 @@ final class Column {
     }
     ids.put(text, id);
     return id;
+  }
+
+  /**
+   * The cells of the file tell people apart, so no edit of the schema may turn a person into a new
+   * one.
+   */
+  private void keepOriginal() {
+    if (original == this) {
+      original = new Column(title, true);
+      if (!hasWords()) {
+        original.forgetWords();
+      }
+      for (int row = 0; row < size; row++) {
+        original.add(
+            hasWords() ? text(row) : Float.isNaN(numbers[row]) ? "" : FURTHER_NUMBERS,
+            numbers[row]);
+      }
+      original.declared = declared;
+      original.agreed = agreed;
+      original.role = role;
+    }
   }
 
   private void forgetWords() {
@@ -461,7 +484,11 @@ final class Column {
   }
 
   ColumnRole role() {
-    role = role == null ? ColumnRole.of(this) : role;
+    if (role == null) {
+      ColumnRole guess = ColumnRole.of(this);
+      role =
+          guess == ColumnRole.VALUES && declared.isPresent() ? declared.get().kind().role : guess;
+    }
     return role;
   }
 

@@ -83,7 +83,7 @@ public final class ExpectedSchema {
       boolean isUnread =
           column.role() != ColumnRole.VALUES
               && !isLabel(column)
-              && column.isMostlyFilled(firstRows);
+              && (column.declared().isPresent() || column.isMostlyFilled(firstRows));
       Kind kind =
           !rows.table().isInFile(column)
               ? Kind.MISSING

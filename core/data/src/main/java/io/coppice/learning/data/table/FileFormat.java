@@ -53,7 +53,10 @@ record FileFormat(
         if (cell.indexOf('\n') >= 0 || cell.indexOf('\r') >= 0) {
           found.add(LINE_BREAK);
         }
-        if (cell.indexOf('\uFFFD') >= 0) {
+        // The second sign is a letter of UTF-8 that was read as Windows-1252.
+        int lead = cell.indexOf('\u00c3');
+        if (cell.indexOf('\uFFFD') >= 0
+            || (lead >= 0 && lead + 1 < cell.length() && cell.charAt(lead + 1) > 127)) {
           found.add(UNDECODABLE);
         }
       }

@@ -176,6 +176,10 @@ final class Mapping {
     return !classes.isEmpty();
   }
 
+  Set<String> missing() {
+    return missing;
+  }
+
   boolean isDeclaredMissing(String name) {
     return missing.stream().anyMatch(name::equalsIgnoreCase);
   }

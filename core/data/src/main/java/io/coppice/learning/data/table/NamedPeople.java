@@ -63,6 +63,7 @@ public final class NamedPeople extends SampleGroups {
     this.person = table.isPresent() ? table.get().person(names) : among(names);
     for (Column column : person.isEmpty() ? names : List.<Column>of()) {
       if (column.agreed().filter(guess -> guess.unique() && !guess.added()).isPresent()
+          && !ColumnRole.namesSeries(column.title())
           && column.different() < column.filled()) {
         laterRepeats.put(column, column.counts());
       }

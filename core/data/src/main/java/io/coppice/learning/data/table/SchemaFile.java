@@ -99,11 +99,30 @@ public record SchemaFile(Proposal proposal, Dataset table, boolean isFromRows) {
             options);
 
     Notes notes = new Notes();
-    notes.warnIf(
-        spec.target().isPresent() && !options.missingValues(label).codes().isEmpty(),
-        "label-gaps",
-        "A run does not pass on the label's codes for missing values. If %s has any, each partner needs them in its own data.yaml.",
-        label);
+    options
+        .schema()
+        .columns()
+        .forEach(
+            (title, column) -> {
+              boolean isLost =
+                  column.kind() == ColumnSchema.Kind.CATEGORY
+                      ? !column.gaps().isEmpty()
+                      : title.equals(label) && !options.missingValues(title).codes().isEmpty();
+              if (isLost) {
+                notes.warnItem(
+                    "local-gaps",
+                    "A run passes on 'gaps' only for numeric features, so each partner needs those of %s in its own data.yaml.",
+                    title);
+              }
+            });
+    options.mapping().missing().stream()
+        .filter(name -> !columns.containsKey(name))
+        .forEach(
+            name ->
+                notes.warnItem(
+                    "undescribed-columns",
+                    "These columns are left out, because the schema does not describe them: %s.",
+                    name));
     List<String> names = columns.keySet().stream().map(options.mapping()::name).toList();
     Dataset table =
         new Dataset(

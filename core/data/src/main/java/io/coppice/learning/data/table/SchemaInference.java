@@ -85,7 +85,7 @@ public final class SchemaInference {
         + formatLine("encoding", options.encoding(), FileFormat::encoding)
         + formatLine("separator", options.separator(), format -> quoted(format.separator()))
         + formatLine(
-            "decimal",
+            "# decimal", // as a key, it would also count for Excel and JSON files
             options.decimal(),
             format -> quoted(format.notation() == Notation.POINT ? "." : ","))
         + formatLine("header", options.header(), format -> String.valueOf(format.hasHeader()));

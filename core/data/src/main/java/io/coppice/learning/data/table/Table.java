@@ -363,6 +363,13 @@ public final class Table {
     if (agreed.isEmpty() || options.together().isPresent()) {
       return NamedPeople.among(names);
     }
+    if (agreed.get().person().isEmpty()) {
+      return NamedPeople.among(
+          names.stream()
+              .filter(
+                  column -> column.role() == ColumnRole.PEOPLE && options.mentions(column.title()))
+              .toList());
+    }
     return agreed
         .get()
         .person()

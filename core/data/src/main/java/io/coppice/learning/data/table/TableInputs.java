@@ -90,6 +90,12 @@ record TableInputs(
       if (wanted.get(f) instanceof Feature.Category category) {
         merged.set(f, new ArrayList<>());
         boolean mayName = ColumnRole.mayHavePseudonyms(columns.get(f));
+        if (mayName) {
+          notes.warnItem(
+              "codes-as-pseudonyms",
+              "These numbers could be pseudonyms, so all are treated as 'other': %s. If they are codes, add 'schema: {COLUMN: category}' to data.yaml.",
+              category.name());
+        }
         long changed = 0;
         for (int i = 0; i < length; i++) {
           int[] found = inputsOf(samples, f, i);
@@ -125,12 +131,9 @@ record TableInputs(
       for (int i = 0; i < length && wanted.get(f) instanceof Feature.Number number; i++) {
         for (int s = 0; s < samples.length; s++) {
           float cell = columns.get(f).number(starts[samples[s]] + i);
-          values[s] =
-              number.ramps().isPresent()
-                  ? cell
-                  : encodings.get(f).getFirst().of(number.value(cell));
+          values[s] = roundsCells(number) ? cell : encodings.get(f).getFirst().of(cell);
         }
-        if (number.ramps().isPresent()) {
+        if (roundsCells(number)) {
           cells.put(position + i, Microaggregation.ofCells(values, persons));
         } else {
           levels.put(position + i, new Microaggregation(values, persons));
@@ -194,6 +197,11 @@ record TableInputs(
                     .filter(s -> column.number(starts[samples[s]]) == 1)
                     .collect(BitSet::new, BitSet::set, BitSet::or))
         .toList();
+  }
+
+  /** Otherwise knots or gaps could pick single people by their exact values. */
+  private static boolean roundsCells(Feature.Number number) {
+    return number.ramps().isPresent() || !number.gaps().isEmpty();
   }
 
   private int[] inputsOf(int[] samples, int feature, int row) {

@@ -93,12 +93,14 @@ class TableSchemaTest {
   @Test
   void valuesOutsideTheSchemaDropNoRow() throws IOException {
     options(
-        "schema:\n  age: {kind: number, range: [0, 100], gaps: [99]}\n  ward: {kind: category, values: [07, 99]}");
-    Dataset data = table("age,ward", 3, List.of("500,07", "99,99", "-3,12")::get);
+        "schema:\n  age: {kind: number, range: [0, 100], gaps: [99]}\n  ward: {kind: category, values: [7, 99]}");
+    Dataset data = table("age,ward", 3, List.of("500,7", "99,99", "-3,12")::get);
     Dataset rows = data.preprocess(data.spec().unscaled());
     assertThat(inputs(rows, 0)).containsExactly(100, 1, 0, 0);
     assertThat(inputs(rows, 1)).containsExactly(50, 0, 1, 0);
     assertThat(inputs(rows, 2)).containsExactly(0, 0, 0, 1);
+    options("");
+    assertThat(Datasets.open(directory, Split.TRAIN).person(2)).isEqualTo(data.person(2));
   }
 
   @Test
