@@ -61,7 +61,8 @@ import org.junit.jupiter.api.Test;
  *   <li>an agent signs another submission in a round in which it has not submitted yet;
  *   <li>shards name a submission that waits for its checks. It must be rejected if two different
  *       shards claim to be the same part;
- *   <li>the coordinator closes the open round. Nobody else may write to that topic.
+ *   <li>the coordinator closes the open round, or finishes the run. Nobody else may write to that
+ *       topic.
  * </ul>
  */
 @Tag("slow")
@@ -310,8 +311,9 @@ class MutantsTest {
                 && !submitted.contains(submission.getAgentId());
         case LedgerEntry entry when mutant.raw().topic() == Topic.CLOSES ->
             mutant.kind() == Kind.SEALED_FIELD
-                && entry.getEvent() instanceof RoundClosed closed
-                && closed.getRound() == openRound;
+                && (entry.getEvent() instanceof RunFinished
+                    || (entry.getEvent() instanceof RoundClosed closed
+                        && closed.getRound() == openRound));
         default -> false;
       };
     } catch (SerializationException e) {

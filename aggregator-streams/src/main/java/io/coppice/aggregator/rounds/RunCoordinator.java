@@ -646,7 +646,12 @@ final class RunCoordinator {
       Optional<Fault> fault = admission.disagreement(submission, check, shardPartitions);
       if (fault.isPresent()) {
         forgetAttempt(agentId, participant.getSubmission());
-        reject(submission, fault.get(), at);
+        // The ledger allows no late update in an open round, whatever a partition believes.
+        boolean isLate = fault.get().reason() == RejectReason.LATE;
+        reject(
+            submission,
+            isLate ? new Fault(RejectReason.MALFORMED, fault.get().detail()) : fault.get(),
+            at);
         return;
       }
     }
