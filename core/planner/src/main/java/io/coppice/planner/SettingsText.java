@@ -7,6 +7,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.Steering;
 import io.coppice.schemas.InitialPruning;
@@ -99,6 +100,9 @@ public final class SettingsText {
                   ? "."
                   : ", until about %.0f %% of the network is left."
                       .formatted(100 * pruning.getTargetCost()));
+      case WidthPolicy.NAME ->
+          "It starts with %d neurons per layer, and validation lets it shrink, or grow up to %d."
+              .formatted(pruning.getWidth(), pruning.getMaxWidth());
       case Surgeon.NAME ->
           "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
               + " smaller and faster.";

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
@@ -22,7 +24,10 @@ import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Partners;
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -30,6 +35,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -123,7 +129,10 @@ class ContinuationTest {
   }
 
   @Test
-  void keepsItsKnotsAlthoughNewDataSuggestOthers() {
+  void keepsItsKnotsAlthoughNewDataSuggestOthers(@TempDir Path directory) throws IOException {
+    Path file =
+        Files.writeString(
+            directory.resolve("new.csv"), "age,label\n" + "5,a\n7,b\n9,c\n".repeat(9));
     DataSpec old = table(0, 1, 2);
     run =
         RunDefinition.of(
@@ -135,7 +144,7 @@ class ContinuationTest {
             0);
     Facts facts =
         Plans.after(run, Mask.full(run.layout()), List.of("c"))
-            .with(new Facts.Data(null, table(5, 7, 9)));
+            .with(new Facts.Data(Datasets.open(file, Split.TRAIN), table(5, 7, 9)));
 
     DataSpec spec = LogData.read(Plans.define(draft(""), facts));
 
