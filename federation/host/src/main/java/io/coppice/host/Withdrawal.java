@@ -143,6 +143,9 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
             .startNext(Continuation.rest(run, next, out::println), NextRun.afterLastRound(log, run))
             .orElseThrow();
     out.printf(
+        "Later runs inherit its rounds and learning rate. To restore them, add '--rounds %d --learning-rate %s' to the next '--from'.%n",
+        run.definition().getRounds(), run.definition().getTraining().getLearningRate());
+    out.printf(
         "The other owners are asked first, because comparing the sums of both runs may show the rows of %s.%n"
             + "%nTo watch it:%n  %s run watch %s%n",
         String.join(", ", gone), Shell.coppice(), defined.id());

@@ -16,6 +16,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunJson;
@@ -174,6 +175,10 @@ public final class Comparison {
             MaskPolicy.named(policy).inherits() == Inheritance.DENSITY ? "density" : "mask",
             SOURCE);
       }
+    }
+    if (policies.contains(WidthPolicy.NAME) && !options.given.has(Settings.ALGORITHM)) {
+      throw UserError.badInput(
+          "--policies: width needs a table and '--set algorithm=fedavg-table', and compares only with none.");
     }
     for (double accuracy : options.accuracies) {
       if (!(accuracy > 0 && accuracy <= 1)) {

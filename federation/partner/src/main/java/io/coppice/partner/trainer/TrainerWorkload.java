@@ -52,7 +52,10 @@ public final class TrainerWorkload implements Workload {
   public void checkNetwork(RunDefinition run) {
     if (!run.algorithm().equals(Algorithm.byDefault(run.hasDifferentialPrivacy()))) {
       throw unfit(
-          run, "your own network cannot compute the algorithm " + run.algorithm().name() + ".");
+          run,
+          "your own network cannot compute the algorithm "
+              + run.algorithm().name()
+              + "; define the run with --model and your initial weights.");
     }
     if (run.definition().getModel() == null) {
       throw unfit(
