@@ -8,12 +8,10 @@ import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -44,9 +42,10 @@ class GuidesTest extends CoalitionStory {
     Collections.shuffle(rows, random);
     // Without its borderline patients, every run reaches its start's score, so that its model is
     // stored.
-    List<String> clear = new ArrayList<>(rows.subList(450, 510));
-    clear.removeAll(Stream.of(456, 458, 466, 467, 500).map(rows::get).toList());
-    write(operator.file("test.csv"), head, clear);
+    write(
+        operator.file("test.csv"),
+        head,
+        rows.subList(450, 530).stream().filter(GuidesTest::isClearCase).toList());
     write(operator.file("newest.csv"), head, rows.subList(510, 560));
     try (Guide guide = new Guide("docs/coalitions.md")) {
       host = operator.type(guide.next("fl.example.org", address));
@@ -74,6 +73,14 @@ class GuidesTest extends CoalitionStory {
       reader.shell(guide.next("predict"));
       assertThat(reader.file("answers.csv")).content(UTF_8).hasLineCount(6);
     }
+  }
+
+  private static boolean isClearCase(String row) {
+    String[] cells = row.split(",");
+    double worstRadius = Double.parseDouble(cells[20]);
+    double worstConcavePoints = Double.parseDouble(cells[27]);
+    return (worstRadius < 14.5 && worstConcavePoints < 0.1)
+        || (worstRadius > 19 && worstConcavePoints > 0.16);
   }
 
   private void statistics() {
