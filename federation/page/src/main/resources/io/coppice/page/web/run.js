@@ -147,6 +147,10 @@ function stateText(live, status) {
   return status.finishedEarly ? 'finished early' : status.state;
 }
 
+/** With noise, a run has only one score, at its end. */
+const validationText = (status, round) =>
+  status.width && round?.validationError != null ? `validation error ${decimals(round.validationError, 3)}` : status.validation.text;
+
 function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
   if (status.state === 'defined') return 'Waiting for an aggregator';
   if (status.state === 'waiting') {
@@ -158,7 +162,7 @@ function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
   if (!evaluated && first && !pinned) {
     return html`${first.agent} prunes the initial model to <em>${roughly(first.density)}</em>`;
   }
-  if (!evaluated && status.validation) return sentenceCase(status.validation.text);
+  if (!evaluated && status.validation) return sentenceCase(validationText(status, round));
   if (!evaluated) return hasBegun ? 'No model has been tested yet.' : 'The first round is being trained.';
   const score = evaluated.score == null ? `Loss ${decimals(evaluated.loss, 3)}` : judged(status.scoreName, evaluated.score);
   if (round?.width) return html`${score} with <em>${round.width}</em> neurons per layer`;
@@ -187,7 +191,7 @@ function numbers(status, { round, evaluated, mask }) {
   return html`
     <dl class="numbers">
       ${answers(status, evaluated).map(([name, value]) => one(name, value))} ${one('test loss', decimals(evaluated?.loss, 3))}
-      ${status.validation ? one('validation error; guessing has 1', status.validation.text.replace('validation error ', '')) : nothing}
+      ${status.validation ? one('validation error; guessing has 1', validationText(status, round).replace('validation error ', '')) : nothing}
       ${status.width ? one('neurons per layer', round?.width ?? status.width) : prunes(status) ? one('density', percent(mask?.density, 2)) : nothing}
       ${one('uploaded in this round', round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
       ${one('round time', round?.seconds === undefined ? '–' : `${decimals(round.seconds, 2)}\u00a0s`)}
