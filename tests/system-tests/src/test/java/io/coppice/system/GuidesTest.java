@@ -79,8 +79,9 @@ class GuidesTest extends CoalitionStory {
     String[] cells = row.split(",");
     double worstRadius = Double.parseDouble(cells[20]);
     double worstConcavePoints = Double.parseDouble(cells[27]);
-    return (worstRadius < 14.5 && worstConcavePoints < 0.1)
-        || (worstRadius > 19 && worstConcavePoints > 0.16);
+    return cells[30].equals("benign")
+        ? worstRadius < 14.5 && worstConcavePoints < 0.1
+        : worstRadius > 19 && worstConcavePoints > 0.16;
   }
 
   private void statistics() {
