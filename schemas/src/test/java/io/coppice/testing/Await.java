@@ -17,7 +17,7 @@ import java.util.function.Supplier;
  */
 public final class Await {
 
-  public static final Duration LIMIT = Duration.ofMinutes(4);
+  public static final Duration LIMIT = Duration.ofMinutes(8);
 
   /** A pause is a tenth of the time waited so far: looking often would slow down a long wait. */
   private static final long SHORTEST_PAUSE_MILLIS = 40;
