@@ -65,6 +65,7 @@
     <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
     <boofcv.version>1.2.2</boofcv.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
     <fastcsv.version>4.1.0</fastcsv.version>
     <fastexcel.version>0.19.0</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
@@ -344,6 +345,11 @@
         <groupId>org.apache.avro</groupId>
         <artifactId>avro</artifactId>
         <version>${avro.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcprov-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
       </dependency>
       <dependency>
         <groupId>org.apache.flink</groupId>

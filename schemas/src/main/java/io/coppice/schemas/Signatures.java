@@ -2,6 +2,7 @@ package io.coppice.schemas;
 
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
+import java.security.Key;
 import java.security.KeyFactory;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
@@ -9,16 +10,22 @@ import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
+import java.security.interfaces.EdECKey;
+import java.security.interfaces.EdECPrivateKey;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
 import org.apache.kafka.common.cache.Cache;
 import org.apache.kafka.common.cache.LRUCache;
 import org.apache.kafka.common.cache.SynchronizedCache;
 import org.apache.kafka.common.utils.Utils;
+import org.bouncycastle.math.ec.rfc8032.Ed25519;
 
 /**
  * Ed25519 (RFC 8032) signatures over a {@link ContentDigest}. Agents sign their submissions. Shards
  * need no signature, because the submission has their SHA-256.
+ *
+ * <p>Bouncy Castle computes them, because it is several times faster than the JDK. Libraries differ
+ * in which crafted signatures they accept, so services, partners and audits all use this class.
  */
 public final class Signatures {
 
@@ -80,15 +87,18 @@ public final class Signatures {
 
   /** Signs a digest; 64 bytes. */
   public static ByteBuffer sign(ByteBuffer digest, PrivateKey key) {
-    try {
-      Signature signature = Signature.getInstance(ALGORITHM);
-      signature.initSign(key);
-      signature.update(digest.duplicate());
-      return ByteBuffer.wrap(signature.sign());
-    } catch (GeneralSecurityException e) {
+    if (!(key instanceof EdECPrivateKey secret) || !isEd25519(secret)) {
       throw new IllegalArgumentException(
-          "Nothing can be signed: the key is not an Ed25519 private key.", e);
+          "Nothing can be signed: the key is not an Ed25519 private key.");
     }
+    byte[] message = Utils.toArray(digest);
+    byte[] signature = new byte[Ed25519.SIGNATURE_SIZE];
+    Ed25519.sign(secret.getBytes().orElseThrow(), 0, message, 0, message.length, signature, 0);
+    return ByteBuffer.wrap(signature);
+  }
+
+  private static boolean isEd25519(Key key) {
+    return key instanceof EdECKey edwards && edwards.getParams().getName().equals(ALGORITHM);
   }
 
   /**
@@ -129,6 +139,20 @@ public final class Signatures {
   }
 
   private static boolean verify(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
+    if (!isEd25519(key) || signed.remaining() != Ed25519.SIGNATURE_SIZE) {
+      return false;
+    }
+    byte[] der = key.getEncoded();
+    Ed25519.PublicPoint point =
+        Ed25519.validatePublicKeyPartialExport(der, der.length - Ed25519.PUBLIC_KEY_SIZE);
+    return point == null
+        ? verifyWithWeakKey(digest, signed, key)
+        : Ed25519.verify(
+            Utils.toArray(signed), 0, point, Utils.toArray(digest), 0, digest.remaining());
+  }
+
+  /** RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them. */
+  private static boolean verifyWithWeakKey(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
     try {
       Signature signature = Signature.getInstance(ALGORITHM);
       signature.initVerify(key);

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -36,6 +39,27 @@ class SignaturesTest {
       submission.setSignature(ByteBuffer.allocate(length));
       assertThat(Signatures.isSignedBy(submission, keys.getPublic())).as("%d", length).isFalse();
     }
+  }
+
+  @Test
+  void signsExactlyAsTheJdkDoes() throws Exception {
+    ByteBuffer digest = ContentDigest.of(submission());
+    Signature jdk = Signature.getInstance("Ed25519");
+    jdk.initSign(keys.getPrivate());
+    jdk.update(digest.duplicate());
+
+    assertThat(Signatures.sign(digest, keys.getPrivate()).array()).isEqualTo(jdk.sign());
+  }
+
+  @Test
+  void acceptsAKeyOfSmallOrderAsStoredLogsMayHave() {
+    byte[] neutralPoint = Arrays.copyOf(new byte[] {1}, 32);
+    PublicKey key = Signatures.publicKey(Signatures.encode(keys.getPublic()).put(12, neutralPoint));
+    ByteBuffer signature = ByteBuffer.allocate(64).put(0, neutralPoint);
+    ByteBuffer digest = ContentDigest.of(submission());
+
+    assertThat(Signatures.isSigned(digest, signature, key)).isTrue();
+    assertThat(Signatures.isSigned(digest, signature.put(32, (byte) 1), key)).isFalse();
   }
 
   @Test
