@@ -13,7 +13,9 @@ ROUNDS = 50
 WARM_ROUND = 10
 TARGET = 0.95  # accuracy on the digits
 IMAGE_LINK = 10e6  # bits per second
-CONV2 = "--model conv2 --learning-rate 0.05 --set model.loss=bce".split()  # it diverges with the usual steps
+FAST_LINK = 1e9
+CONV2_STEPS = "--learning-rate 0.05 --set model.loss=bce".split()  # it diverges with the usual steps
+CONV2 = ["--model", "conv2", *CONV2_STEPS]
 SCORE = r"^round (\d+).*?(?:accuracy|R²|AUC) (-?\d\.\d+)"
 
 
@@ -110,23 +112,37 @@ def thin_images(trial, options):
     return race(trial, [trial.digits_of(name) for name in PARTNERS], DIGITS, IMAGE_LINK, TARGET, *CONV2, *options)
 
 
-def curve(seed, is_enough, *options):
-    """Seconds and accuracy of each round of 'thin-images', until they are enough."""
+def curve(coppice, seed, options, export=None):
+    """Trains on the digits up to the target. Returns each round's accuracy, and the costs until it closed.
+
+    The costs are a partner's MB in both directions, and the CPU seconds of host and partners. Unlike the time on
+    a clock, they hardly depend on the machine's load. 'export' names an ONNX file for the last model.
+    """
     with Trial(None, seed, ROUNDS) as trial:
-        found(trial, OURS, [trial.digits_of(name) for name in PARTNERS], DIGITS, IMAGE_LINK)
-        run = start_run(trial, OURS, *CONV2, "--set", "evaluation.every=1", *options)
+        host, partners, links = found(trial, coppice, map(trial.digits_of, PARTNERS), DIGITS, FAST_LINK)
+        idle = sum(it.cpu_seconds() for it in (host, *partners))
+        run = start_run(trial, coppice, "--set", "evaluation.every=1", *options)
+        log = trial.directory / "coalition/coppice.log"
+        costs, points = [], []
 
-        def points():
-            return [(seconds, float(match[2])) for seconds, match in run.printed(SCORE)]
+        def has_new_score():
+            # Scores are printed during the next round, so the costs are read when the host closes a round.
+            scores = len(run.printed(SCORE))
+            while f"Round {len(costs)} closes" in log.read_text():
+                costs.append({
+                    "MB": sum(sum(link.up) + sum(link.down) for link in links) / len(links) / 1e6,
+                    "CPU seconds": sum(it.cpu_seconds() for it in (host, *partners)) - idle,
+                })
+            return min(scores, len(costs)) > len(points)
 
-        run.wait_until(lambda: len(points()) == ROUNDS or any(is_enough(*it) for it in points()), "did not finish")
-        return points()
-
-
-def curves(seed):
-    """The unpruned run until it reaches the target, and the pruned one for as long."""
-    dense = curve(seed, lambda _, accuracy: accuracy >= TARGET, "--pruning", "none")
-    return {"unpruned": dense, "pruned while it trains": curve(seed, lambda seconds, _: seconds >= dense[-1][0])}
+        while len(points) < ROUNDS and not (points and points[-1]["accuracy"] >= TARGET):
+            run.wait_until(has_new_score, "did not finish")
+            _, score = run.printed(SCORE)[len(points)]
+            points.append({"accuracy": float(score[2])} | costs[int(score[1])])
+            print(score.string, end="", flush=True)
+        if export:
+            trial.start(coppice, "model", "export", "--out", export.absolute()).finish()
+        return points
 
 
 def compare(name, other, table, seeds):

@@ -4,11 +4,12 @@
 
 docs/results.md says what DATA holds, and what is compared. RESULTS gets results.md and the
 plots. It keeps the reports of finished runs, so the same command resumes.
-Needs pandas, scikit-learn, lightgbm and matplotlib.
+Needs pandas, scikit-learn, lightgbm, matplotlib and onnx.
 """
 
 import argparse
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -20,6 +21,7 @@ from pathlib import Path
 import lightgbm
 import matplotlib.pyplot as plt
 import numpy as np
+import onnx
 import pandas as pd
 from sklearn.dummy import DummyClassifier
 from sklearn.impute import SimpleImputer
@@ -43,15 +45,28 @@ THEMES = {
 }
 LEGEND = {
     "alone": "each site alone",
-    "noise": "together, with differential privacy",
     "together": "together, without noise",
+    "noise": "together, with differential privacy",
     "pooled": "all data pooled",
+}
+RACERS = {  # each with its title and colour
+    "unpruned": ("large network, unpruned", "alone"),
+    "pruned": ("large network, pruned while it trains", "together"),
+    "final": ("its final size, dense from the start", "pooled"),
+    "small": ("LeNet-5, dense from the start", "noise"),
 }
 USUAL_EPSILON = "3.5"  # what 'run start' chooses with the partners' default answers
 MIN_OF_CATEGORY = 20  # rows; LightGBM makes no smaller leaf
 METRICS = {
     "R²": r2_score, "AUC": roc_auc_score, "accuracy": accuracy_score,
     "macro F1": partial(f1_score, average="macro")}
+
+
+def cached(file, measure):
+    """Returns what 'measure' returns, and keeps it in a JSON file for the next call."""
+    if not file.exists():
+        file.write_text(json.dumps(measure()))
+    return json.loads(file.read_text())
 
 
 def write_sites(parts, data):
@@ -146,7 +161,7 @@ class Peers:
 
 
 def table(source, results, seeds):
-    """Returns a table's title, and its scores for each entry of the legend."""
+    """Returns a table's title, its scores for each entry of the legend, and its sizes."""
     runs = {}
     for kind, epsilon in (("together", "none"), ("noise", USUAL_EPSILON)):
         report = results / f"{source.name}-{epsilon}.json"
@@ -156,11 +171,21 @@ def table(source, results, seeds):
                 "--seeds", ",".join(map(str, seeds)), "--reports", results], check=True)
         runs[kind] = json.loads(report.read_text(encoding="utf-8"))
     first = runs["together"][0]
-    peers = results / f"{source.name}-peers.json"
-    if not peers.exists():
-        peers.write_text(json.dumps(Peers(source, first, seeds[0]).best()))
-    scores = {kind: np.mean([run["score"] for run in own]) for kind, own in runs.items()}
-    return f"{source.name}, {first['metric']}", scores | json.loads(peers.read_text())
+    peers = cached(
+        results / f"{source.name}-peers.json", lambda: Peers(source, first, seeds[0]).best())
+    plain, noisy = (pd.DataFrame(own).mean(numeric_only=True) for own in runs.values())
+    return f"{source.name}, {first['metric']}", {
+        "alone": peers["alone"], "together": plain.score, "noise": noisy.score,
+        "pooled": peers["pooled"], "width": plain.width, "upload, MB": plain.uploadBytes / 1e6,
+        "file, kB": plain.fileBytes / 1e3}
+
+
+def losses(scores):
+    """Names the tables on which the sites score higher alone."""
+    lost = {kind: scores.index[scores[kind] < scores.alone] for kind in ("together", "noise")}
+    return "".join(
+        f"* {LEGEND[kind]}: loses {len(names)} of {len(scores)} ({'; '.join(names)})\n"
+        for kind, names in lost.items())
 
 
 def draw_sites(source, data, seed):
@@ -204,65 +229,90 @@ def markdown(scores):
     return "".join(f"| {' | '.join(line)} |\n" for line in lines)
 
 
-def new_plot(colours):
+def new_plot(colours, height):
     plt.rcParams.update({
         "font.size": 10, "text.color": colours["text"], "axes.labelcolor": colours["text"],
         "svg.hashsalt": "fixed"})
-    figure, axes = plt.subplots(figsize=(9.2, 2.9), layout="constrained")
+    figure, axes = plt.subplots(figsize=(9.2, height), layout="constrained")
     axes.tick_params(length=0, labelcolor=colours["text"])
     axes.grid(axis="y", color=colours["alone"], alpha=0.25)
     axes.spines[:].set_visible(False)
+    axes.invert_yaxis()
     return figure, axes
 
 
 def save(figure, file):
-    figure.legend(loc="outside upper center", ncols=4, frameon=False, handletextpad=0.4)
     figure.savefig(file, transparent=True, metadata={"Date": None})
 
 
-def race(report, seed):
-    """Seconds and accuracies of each round of a coalition on a thin link, pruned and unpruned."""
-    if not report.exists():
-        print("Timing a coalition on a thin link; leave the machine alone ...", flush=True)
-        report.write_text(json.dumps(coalition.curves(seed)))
-    return json.loads(report.read_text())
+def write_untrained(pruned, file, seed):
+    """Writes the layers of an exported network with random weights, as PyTorch draws them."""
+    model = onnx.load(pruned)
+    tensors = {tensor.name: tensor for tensor in model.graph.initializer}
+    random = np.random.default_rng(seed)
+    for node in model.graph.node:
+        if node.op_type in ("Conv", "Gemm"):
+            weight, bias = (tensors[name] for name in node.input[1:])
+            bound = np.sqrt(bias.dims[0] / np.prod(weight.dims))
+            for tensor in weight, bias:
+                values = random.uniform(-bound, bound, tensor.dims).astype(np.float32)
+                tensor.CopyFrom(onnx.numpy_helper.from_array(values, tensor.name))
+    del model.metadata_props[:]  # otherwise Coppice would take it for a trained model
+    onnx.save(model, file)
 
 
-def first_at_target(curve):
-    return next((point for point in curve if point[1] >= coalition.TARGET), None)
+def race(results, seed, coppice):
+    """The curve of each racer: a real coalition, until it reaches the target."""
+    def curve(name, *options, export=None):
+        print(f"The race, {name} ...", flush=True)
+        return cached(
+            results / f"race-{name}.json", lambda: coalition.curve(coppice, seed, options, export))
+
+    pruned, final = results / "pruned.onnx", results.absolute() / "final.onnx"
+    curves = {"pruned": curve("pruned", *coalition.CONV2, export=pruned)}
+    write_untrained(pruned, final, seed)
+    dense = ("--pruning", "none")
+    return curves | {
+        "final": curve("final", "--model", final, *coalition.CONV2_STEPS, *dense),
+        "small": curve("small", "--model", "lenet5", *dense),
+        "unpruned": curve("unpruned", *coalition.CONV2, *dense)}
+
+
+def finishes(curves):
+    """The last round of each racer, with the calculated time of its traffic on a thin link."""
+    last = pd.DataFrame({name: curves[name][-1] | {"rounds": len(curves[name])} for name in RACERS}).T
+    return last.assign(minutes=last.MB * 8e6 / coalition.IMAGE_LINK / 60)
 
 
 def draw_race(curves, colours, file):
-    figure, axes = new_plot(colours)
-    for (name, curve), colour in zip(curves.items(), (colours["alone"], colours["together"])):
-        seconds, accuracies = np.transpose(curve)
-        axes.plot(seconds / 60, accuracies, ".-", color=colour, linewidth=2, label=name)
-        if reached := first_at_target(curve):
-            axes.annotate(
-                f"{coalition.TARGET} after {reached[0] / 60:.1f} min", (reached[0] / 60, reached[1]),
-                (0, -62), textcoords="offset points", ha="center", color=colour, weight="bold",
-                arrowprops={"arrowstyle": "-", "color": colour})
-    axes.axhline(coalition.TARGET, color=colours["alone"], linestyle=":", linewidth=1)
-    axes.set(
-        xlim=(0, None), ylim=(None, 1), ylabel="test accuracy",
-        xlabel="minutes since the run was started; each dot is a round")
+    figure, axes = new_plot(colours, 2.1)
+    last = finishes(curves)
+    titles, kinds = zip(*RACERS.values())
+    bars = axes.barh(titles, last.MB, 0.62, color=[colours[kind] for kind in kinds])
+    axes.bar_label(bars, padding=6, labels=[
+        f"{it.MB:,.0f} MB in {it.rounds:.0f} rounds"
+        + ("" if it.accuracy >= coalition.TARGET else ", target missed") for it in last.itertuples()])
+    axes.set(xticks=[], xlim=(0, 1.35 * last.MB.max()))
+    axes.set_title(
+        f"Traffic of one partner until the accuracy is {coalition.TARGET}", loc="left", size=10,
+        weight="bold")
+    axes.grid(False)
     save(figure, file)
 
 
 def draw(scores, colours, file):
-    """Four points for each table."""
-    figure, axes = new_plot(colours)
-    figure.set_figheight(3.6)
-    places = np.arange(len(scores))
-    shifts = np.array([-0.3, -0.1, 0.1, 0.3])
-    axes.plot(places + shifts[:, None], scores.to_numpy().T, color=colours["alone"], linewidth=1)
-    for shift, kind, marker, size in zip(shifts, LEGEND, "sooD", (6, 8, 8, 5)):
+    """A row for each table. Zero is the score alone, so every loss is on the left."""
+    figure, axes = new_plot(colours, 1 + 0.26 * len(scores))
+    gains = scores[list(LEGEND)].sub(scores.alone, axis=0).sort_values("together", ascending=False)
+    axes.axvline(0, color=colours["alone"], label=LEGEND["alone"])
+    for kind, style in (
+            ("together", {"marker": "o", "markersize": 9}),
+            ("noise", {"marker": "D", "markersize": 6}),
+            ("pooled", {"marker": "|", "markersize": 14, "markeredgewidth": 2.5})):
         axes.plot(
-            places + shift, scores[kind], marker, color=colours[kind], markersize=size,
-            label=LEGEND[kind])
-    axes.set_xticks(places, scores.index.str.replace(", ", "\n"), size=9)
-    axes.set_ylabel("score on the test data")
-    axes.margins(x=0.01)
+            gains[kind], gains.index, linestyle="", color=colours[kind], label=LEGEND[kind], **style)
+    axes.set_xlabel("test score, minus that of the sites alone; left of the line, alone is better")
+    figure.legend(loc="outside upper center", ncols=4, frameon=False, handletextpad=0.4)
     save(figure, file)
 
 
@@ -289,10 +339,10 @@ def main():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("results", type=Path)
-    parser.add_argument("--sets", nargs="+", help="names of tables and photos; default: all, and the thin link")
-    parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3], help="default: 1 2 3")
+    parser.add_argument("--sets", nargs="+", help="names of tables and photos; default: all, and the race")
+    parser.add_argument("--seeds", nargs="+", type=int, default=[1], help="default: 1")
     parser.add_argument("--flower", metavar="PYTHON", help="a Python with Flower and PyTorch")
-    parser.add_argument("--coppice", default=HERE.parents[1] / "coppice", help="another build")
+    parser.add_argument("--coppice", type=os.path.abspath, default=coalition.OURS, help="another build")
     options = parser.parse_args()
     warnings.filterwarnings("ignore", "The argument 'eval_set'")  # older versions have no other
     sets = find_sets(options.data)
@@ -301,6 +351,7 @@ def main():
     if unknown := set(options.sets or []) - set(sets):
         parser.error(f"{options.data} has no set {min(unknown)}, only {', '.join(sets)}.")
 
+    options.results.mkdir(parents=True, exist_ok=True)
     of_tables, of_photos = {}, {}
     for name in options.sets or sets:
         measure, source = sets[name]
@@ -310,9 +361,13 @@ def main():
             of_photos[name] = pd.DataFrame(
                 photos(source, options.results / name, seed, options.coppice)
                 for seed in options.seeds).mean()
-    scores = pd.DataFrame(of_tables, index=list(LEGEND)).T
+    scores = pd.DataFrame(of_tables).T
     tables = [markdown(one) for one in (scores, pd.DataFrame(of_photos).T) if len(one)]
-    curves = {} if options.sets else race(options.results / "race.json", options.seeds[0])
+    curves = {} if options.sets else race(options.results, options.seeds[0], options.coppice)
+    if of_tables:
+        tables.insert(1, losses(scores))
+    if curves:
+        tables.append(markdown(finishes(curves)))
     for theme, colours in THEMES.items():
         if of_tables:
             draw(scores, colours, options.results / f"results-{theme}.svg")
