@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -148,6 +149,7 @@ class LedgerChainTest {
 
   /** Agents do all sorts of things at random. */
   @Test
+  @Tag("slow")
   void everySubmissionHasAVerdictWhenItsRoundCloses() throws Exception {
     int closes = 0;
     for (int seed = 0; seed < 15; seed++) {

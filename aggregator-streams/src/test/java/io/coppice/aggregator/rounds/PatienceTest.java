@@ -41,6 +41,7 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.apache.kafka.streams.processor.TaskId;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -120,6 +121,7 @@ class PatienceTest {
 
   @ParameterizedTest(name = "outages of {0} minutes on average")
   @ValueSource(ints = {30, 480})
+  @Tag("slow")
   void tenPartnersWhoAreAwayATenthOfTheTime(int outage) {
     int trials = Integer.getInteger("coppice.trials", 20);
     double patient = new Coalition(10).slowdown(outage, trials);

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,6 +40,7 @@ class HostileFilesTest {
           never-ends.parquet  | write it again, with snappy, gzip or zstd.
           endless-rows.parquet | rows, but has more or fewer.
           """)
+  @Tag("slow")
   void brokenDataIsRefused(Path file, String sentence) {
     refuses(sentence, "data", "check", FILES.resolve(file).toString());
   }
@@ -87,6 +89,7 @@ class HostileFilesTest {
   }
 
   @Test
+  @Tag("slow")
   void tablesThatNeverEndAreRefused() throws IOException {
     String label = "kind (a, b), size (2 values). Choose with --label kind";
     String signs = "size,kind\n" + ("$".repeat(60_000) + "1x,a\n2,b\n").repeat(5);

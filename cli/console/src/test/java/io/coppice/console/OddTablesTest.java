@@ -33,6 +33,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -389,6 +390,7 @@ class OddTablesTest {
 
   /** Both tables have the same number of cells. Quadratic work would take 50 times as long. */
   @Test
+  @Tag("slow")
   void aWideTableTakesAboutAsLongAsATallOne() throws IOException {
     long tall = cpuTime(20, 20_000);
     assertThat(cpuTime(1000, 400)).isLessThan(5 * tall);

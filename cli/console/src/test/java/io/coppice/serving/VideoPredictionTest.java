@@ -56,6 +56,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@Tag("slow")
 @Timeout(300) // a live source is retried for ever
 class VideoPredictionTest {
   private static final DataSpec COLOURS = DataSpec.ofClasses(List.of("red", "green", "blue"));
@@ -346,7 +347,6 @@ class VideoPredictionTest {
   }
 
   @Test
-  @Tag("slow")
   void aPlaylistGivesTheEventsOfItsFileOnce() throws Exception {
     followsObjects = true;
     predict(
@@ -372,7 +372,6 @@ class VideoPredictionTest {
   }
 
   @Test
-  @Tag("slow")
   void aCameraMayStartLateAndReturnWithAnotherSize() throws Exception {
     regions = Map.of("gate", new Box(32, 32, 64, 64));
     FutureTask<Void> running = watch(serve() + "live.mkv");
@@ -396,7 +395,6 @@ class VideoPredictionTest {
 
   @ParameterizedTest
   @CsvSource({"401", "403"})
-  @Tag("slow")
   void aCameraThatLaterDeniesAccessIsLeftAlone(int status) throws Exception {
     Files.move(clip(), directory.resolve("live.mkv"));
     FutureTask<Void> running = watch(serve() + "live.mkv");
@@ -438,7 +436,6 @@ class VideoPredictionTest {
   }
 
   @Test
-  @Tag("slow")
   void aStreamThatBreaksOrFallsSilentIsOpenedAgain() throws Exception {
     silence = Duration.ofSeconds(5);
     try (RtspCamera camera = new RtspCamera()) {
@@ -513,7 +510,6 @@ class VideoPredictionTest {
   }
 
   @Test
-  @Tag("slow")
   void aSignalEndsTheCommandAndItsFfmpeg() throws Exception {
     try (RtspCamera camera = new RtspCamera();
         JavaProcess predict = command(camera.address()).start()) {
@@ -532,7 +528,6 @@ class VideoPredictionTest {
   }
 
   @Test
-  @Tag("slow")
   void aMissingFfmpegGetsOneSentence() throws Exception {
     try (JavaProcess predict =
         command("camera:0").environment(Map.of("PATH", directory.toString())).start()) {

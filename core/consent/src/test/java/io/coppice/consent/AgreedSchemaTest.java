@@ -31,6 +31,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -148,6 +149,7 @@ class AgreedSchemaTest {
   @CsvSource(
       delimiter = '|',
       value = {"patient|,", "patient|;", "id|,"})
+  @Tag("slow")
   void oneMorePersonChangesEachSumByAtMostItsSensitivity(String person, String separator)
       throws IOException {
     List<String> lines = table(person, separator);

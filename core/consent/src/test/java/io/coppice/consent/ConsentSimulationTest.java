@@ -29,6 +29,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Draws histories of a coalition with a hostile operator, and checks partner {@code a} after each
  * step. The invariants use the simulation's own books, never the partner's state.
  */
+@Tag("slow")
 class ConsentSimulationTest {
 
   private static final int HISTORIES = 40;

@@ -21,6 +21,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -96,6 +97,7 @@ class DifferencingGuardTest {
   }
 
   @Test
+  @Tag("slow")
   void anyTwoSelectionsAreEqualOrFarApart() throws IOException {
     Random random = new Random(1);
     Set<Set<Long>> all = new HashSet<>();
@@ -201,6 +203,7 @@ class DifferencingGuardTest {
   }
 
   @Test
+  @Tag("slow")
   void aRunGetsTheFileAsItIsOrSaysSo() throws Exception {
     List<String> said = new ArrayList<>();
     Path file = directory.resolve("data.csv");

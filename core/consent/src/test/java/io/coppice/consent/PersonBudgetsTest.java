@@ -30,6 +30,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -95,6 +96,7 @@ class PersonBudgetsTest {
   }
 
   @Test
+  @Tag("slow")
   void twelveMonthsNeedNoAnswerAndExceedNobodysBudget() throws IOException {
     for (int month = 0; month <= 12; month++) {
       boolean isAway = month >= 2 && month < 9; // person 7 is erased, and comes back

@@ -41,6 +41,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -402,6 +403,7 @@ class PreprocessingConsentTest {
 
   /** A property of random definitions and tables, before and after the owner's yes. */
   @Test
+  @Tag("slow")
   void withEpsilonOneRecordChangesNothingButItsOwnPartOfTheSum() throws IOException {
     Set<String> answers = new HashSet<>();
     for (int seed = 0; seed < 400; seed++) {

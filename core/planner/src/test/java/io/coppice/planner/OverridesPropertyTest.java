@@ -17,6 +17,7 @@ import java.util.Random;
 import java.util.Set;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 
 /**
  * A definition that is accepted here is never refused later. Errors name the line that is wrong.
@@ -34,6 +35,7 @@ class OverridesPropertyTest {
   }
 
   @Property(tries = 400)
+  @Tag("slow")
   void acceptedDefinitionsPassEveryLaterCheck(@ForAll long seed) {
     RandomFile file = RandomFile.valid(new Random(seed));
     TrainingRun run = run(file);

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class EmbeddedBrokerTest {
 
   @TempDir Path temp;
@@ -114,7 +115,6 @@ class EmbeddedBrokerTest {
   }
 
   @Test
-  @Tag("slow")
   void failedStartLeavesNoThreadsAndNoLock() throws Exception {
     try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
       TestLog.create(broker.bootstrap(), topic());

@@ -84,6 +84,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
 /** What partners can do through a relay, and what attackers cannot. */
+@Tag("slow")
 class RelayServerTest {
 
   @TempDir private static Path directory;
@@ -777,7 +778,6 @@ class RelayServerTest {
   }
 
   @Test
-  @Tag("slow")
   void manyPartnersTogetherCannotFillTheMemoryWithAnswers() throws Exception {
     // An index has whole keys, so few such answers fill the memory.
     append(new Place(Topic.REJECTS, 1), "k".repeat(15 << 20), new byte[100_000]);

@@ -67,6 +67,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What a partner's link carries, and what happens when it breaks. */
+@Tag("slow")
 @Timeout(120)
 class ThinLinkTest {
 
@@ -194,7 +195,6 @@ class ThinLinkTest {
   }
 
   @Test
-  @Tag("slow")
   void silenceEndsARequestAndKeepsWhatHasArrived() {
     List<ByteBuffer> written = append(Topic.AGGREGATES, name, 1, 500_000);
     link.cutEvery = 300_000;
@@ -287,7 +287,6 @@ class ThinLinkTest {
   }
 
   @Test
-  @Tag("slow")
   void idleReadersShareOneRequestAndStillHearOfEverything() throws Exception {
     RelayTransport way = RelayTransport.of(log.cluster());
     AtomicBoolean stopped = new AtomicBoolean();

@@ -17,10 +17,12 @@ import io.coppice.schemas.Topic;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Writes commands to logs, including logs from before there were commands. */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class CommandsTest {
 

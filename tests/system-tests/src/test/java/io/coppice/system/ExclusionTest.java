@@ -13,10 +13,12 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A command leaves an agent out of a run, and the audit proves it. */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class ExclusionTest {
 

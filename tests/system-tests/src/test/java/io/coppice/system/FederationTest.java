@@ -23,6 +23,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Whole runs with agents, an aggregator, a pruning service and a broker. Parts of the cluster leave
  * and return in the middle of a run. {@link Proof} recomputes every run from the agents' records.
  */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class FederationTest {
 

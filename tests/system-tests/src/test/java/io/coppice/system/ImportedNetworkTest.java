@@ -33,11 +33,13 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A run of a network from an ONNX file, which only its author has. */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class ImportedNetworkTest {
 

@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Keys decide who takes part in a run: agents with the same id, with trusted keys, or without a
  * key.
  */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class KeysTest {
 

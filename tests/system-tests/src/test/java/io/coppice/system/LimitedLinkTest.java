@@ -9,9 +9,11 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.Participation;
 import io.coppice.testing.Definitions;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class LimitedLinkTest {
 

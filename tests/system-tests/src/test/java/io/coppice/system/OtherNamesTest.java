@@ -8,9 +8,11 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A partner's export has other names. It mends that in data.yaml, while the others wait. */
+@Tag("slow")
 class OtherNamesTest extends CoalitionStory {
 
   private static final String HEAD = "age,sex,crp,label";

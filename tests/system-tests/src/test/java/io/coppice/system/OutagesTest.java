@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Five partners train with noise, and come and go. Nobody gives the run a command. */
+@Tag("slow")
 class OutagesTest extends CoalitionStory {
 
   private static final String HEAD = "age,crp,pulse,weight,label";
@@ -69,7 +70,6 @@ class OutagesTest extends CoalitionStory {
   }
 
   @Test
-  @Tag("slow")
   void killedAndLateProcessesAndAKilledHost() throws Exception {
     Machine.Command host = startHostProcess();
     operator.run("invite", NAMES[0], NAMES[1], NAMES[2], NAMES[3], NAMES[4]);

@@ -29,11 +29,13 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Partners have their own tables, none of which has all classes. */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class OwnDataTest {
 

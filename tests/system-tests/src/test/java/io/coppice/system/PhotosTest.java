@@ -16,12 +16,14 @@ import java.util.Random;
 import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * The story of docs/camera.md. Each plant has photos of only two kinds of glass, and gets a model
  * that knows all three.
  */
+@Tag("slow")
 @Order(1)
 class PhotosTest extends CoalitionStory {
 

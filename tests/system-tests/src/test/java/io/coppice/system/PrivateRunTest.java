@@ -34,6 +34,7 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Private runs, in which agents blind and keepers unblind. The rest of the cluster is that of open
  * runs. {@link TwelveMonthsTest} has a whole run with PruneFL.
  */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class PrivateRunTest {
 

@@ -47,6 +47,7 @@ import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -57,6 +58,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * The audit finds tampering with the log of a real run at the changed record. The tests assume the
  * strongest attacker: wherever possible, it also updates digests and the ledger's chain.
  */
+@Tag("slow")
 @ExtendWith(SharedCluster.class)
 class TamperTest {
 

@@ -6,9 +6,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A partner disappears in the middle of a run, and the operator does what the status says. */
+@Tag("slow")
 class WayOnTest extends CoalitionStory {
 
   @Test

@@ -23,6 +23,7 @@ import java.util.Random;
 import org.apache.avro.io.BinaryEncoder;
 import org.apache.avro.io.EncoderFactory;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -79,6 +80,7 @@ class BundleDamageTest {
   }
 
   @Test
+  @Tag("slow")
   void namesTheFirstRecordMissingFromACutFile() throws IOException {
     for (int length = 0; length < whole.length; length += 997) {
       Files.write(file, Arrays.copyOf(whole, length));
@@ -106,6 +108,7 @@ class BundleDamageTest {
   }
 
   @Test
+  @Tag("slow")
   void findsFlippedBits() throws IOException {
     Random random = new Random(1);
     int refused = 0;

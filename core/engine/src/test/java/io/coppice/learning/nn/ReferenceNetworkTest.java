@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -122,6 +123,7 @@ class ReferenceNetworkTest {
   /** A convolution before the layer makes its input gradient visible. */
   @ParameterizedTest
   @MethodSource("layersAndShapes")
+  @Tag("slow")
   void gradientsMatchFiniteDifferences(LayerSpec layer, Shape shape) {
     LayerStack stack =
         new LayerStack(

@@ -35,6 +35,7 @@ import java.util.Set;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,6 +67,7 @@ class CompactModelTest {
 
   @ParameterizedTest
   @MethodSource("networks")
+  @Tag("slow")
   void computesTheSameWithSmallerTensors(Architecture architecture) throws Exception {
     LayerStack stack = architecture.stack();
     Units units = Units.of(stack);

@@ -13,10 +13,12 @@ import io.coppice.learning.nn.Loss;
 import io.coppice.learning.pruning.MagnitudePruning;
 import io.coppice.testing.Repository;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Trains on the handwritten digits that come with Coppice. */
+@Tag("slow")
 class DigitsTest {
 
   private static final Path DIGITS = Repository.file("data/mnist");

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -141,6 +142,7 @@ class GaussianAccountantTest {
 
   @ParameterizedTest
   @CsvSource({"0.1, 10000, 3", "0.1, 1, 3", "10, 100000, 10", "8, 50, 1000"})
+  @Tag("slow")
   void sumsHaveRoomForAllNoiseAndUpdatesAreExact(double epsilon, int rounds, int agents) {
     RunDefinition run =
         run(

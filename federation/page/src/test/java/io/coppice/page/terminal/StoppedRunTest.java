@@ -39,6 +39,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jline.utils.AttributedString;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A stopped or finished run does not look stuck. */
@@ -47,6 +48,7 @@ class StoppedRunTest {
   private final StringWriter printed = new StringWriter();
 
   @Test
+  @Tag("slow")
   void displaysShowWhoStoppedTheRunAndWhy() throws Exception {
     TrustedRecords.register();
     try (EmbeddedCluster embedded =
@@ -93,6 +95,7 @@ class StoppedRunTest {
   }
 
   @Test
+  @Tag("slow")
   void onlyTheOwnerOfTheEvaluatorWaitsLongForIt() throws Exception {
     TrustedRecords.register();
     try (EmbeddedCluster embedded =

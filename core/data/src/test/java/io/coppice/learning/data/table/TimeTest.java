@@ -21,6 +21,7 @@ import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -129,6 +130,7 @@ class TimeTest {
   }
 
   @Test
+  @Tag("slow")
   void aLongLogWithSomeMissingTimesIsSortedAndNamesItsLines() throws IOException {
     write(
         "a.csv",

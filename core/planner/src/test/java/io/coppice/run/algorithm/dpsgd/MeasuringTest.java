@@ -38,6 +38,7 @@ import java.util.function.BiFunction;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -145,6 +146,7 @@ class MeasuringTest {
         NUMBER + " privacy.range=9000",
         CLASSES + " data.shares=[0.999,0.001]"
       })
+  @Tag("slow")
   void onePersonChangesTheSumsByAtMostTheSensitivity(String settings) throws IOException {
     define(settings);
     List<String> cells = List.of("0.5", "", "3e38", "-7", "1", "-1e20", "40");
@@ -195,6 +197,7 @@ class MeasuringTest {
   /** The model says 0.4 x, but every fifth person costs 5 x. */
   @ParameterizedTest
   @ValueSource(ints = {0, 5})
+  @Tag("slow")
   void amountsAreMultipliedEvenIfRoundsAreDropped(int dropped) throws IOException {
     define(NUMBER);
     AgentData data =
