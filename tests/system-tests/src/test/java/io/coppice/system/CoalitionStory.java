@@ -7,6 +7,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
+import io.coppice.run.log.EventLog;
+import io.coppice.service.ClusterOptions;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
@@ -28,6 +30,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** An operator and hospitals who type the real commands, each in a directory of its own. */
 abstract class CoalitionStory {
@@ -152,6 +155,14 @@ abstract class CoalitionStory {
     CommandRun result = attempt(words, more);
     assertThat(result.exitCode()).as(result.toString()).isZero();
     return result.out();
+  }
+
+  /** The log, as the operator's commands reach it. */
+  EventLog openLog() throws InterruptedException {
+    return CommandLine.populateCommand(
+            new ClusterOptions(),
+            "--command-config=" + operator.file("coalition/cluster.properties"))
+        .open();
   }
 
   String start(String options) {

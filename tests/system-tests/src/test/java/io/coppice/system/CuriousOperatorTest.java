@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
-import io.coppice.service.ClusterOptions;
 import io.coppice.system.Machine.Command;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,7 +17,6 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import picocli.CommandLine;
 
 /** An operator knows the numbers of all patients, and wants their diagnoses. */
 @Tag("slow")
@@ -89,11 +87,7 @@ class CuriousOperatorTest extends CoalitionStory {
     define("lab", asWords("mean area", 4));
     answerAll("lab", "yes");
     awaitEnd("lab");
-    EventLog log =
-        CommandLine.populateCommand(
-                new ClusterOptions(),
-                "--command-config=" + operator.file("coalition/cluster.properties"))
-            .open();
+    EventLog log = openLog();
     RunDefinition run = log.find(Optional.of("lab")).orElseThrow();
     float[] before = run.initialParameters();
     float[] after = RunModels.after(0, log, run).orElseThrow().parameters();

@@ -594,6 +594,11 @@ public final class RunView implements AutoCloseable {
     return Optional.ofNullable(finished);
   }
 
+  /** Whether the last round is closed, but the run's last event is still to come. */
+  public boolean isFinishing() {
+    return records.state().phase() == Phase.FINISHING;
+  }
+
   /** Rounds whose sum was far too long, and has changed nothing. */
   SortedSet<Integer> skipped() {
     return skipped.subSet(0, lastClosedRound() + 1);

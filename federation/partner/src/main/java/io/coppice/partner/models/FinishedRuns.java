@@ -78,11 +78,10 @@ final class FinishedRuns {
     List<RunDefinition> all = log.runs();
 
     List<String> done = home.lines(FILE);
-    List<RunView> ended =
-        RunView.of(log, all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList())
-            .stream()
-            .filter(view -> view.finished().isPresent())
-            .toList();
+    List<RunView> views =
+        RunView.of(
+            log, all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList());
+    List<RunView> ended = views.stream().filter(view -> view.finished().isPresent()).toList();
     // After a long absence, a run that has beaten its start stands for all before that start.
     Set<String> beaten =
         ended.stream()
@@ -110,7 +109,8 @@ final class FinishedRuns {
             Stream.concat(home.lines(FILE).stream(), Stream.of(key(run))));
       }
     }
-    return waiting.isEmpty();
+    // An agent never joins a run that is finishing, so it will not report the end.
+    return waiting.isEmpty() && views.stream().noneMatch(RunView::isFinishing);
   }
 
   private static boolean mayGrow(RunView view, Duration wait) {

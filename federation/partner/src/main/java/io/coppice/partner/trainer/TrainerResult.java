@@ -65,7 +65,10 @@ public final class TrainerResult {
   private List<?> lookedAt = List.of();
   private long newsSeen = -1;
   private Instant lastLook = Instant.EPOCH;
-  private boolean awaitsMask;
+
+  /** Whether the last event or the last mask of a run is still to come. */
+  private boolean awaitsRecords;
+
   private Optional<float[]> weights = Optional.empty();
   private Optional<String> failure = Optional.empty();
 
@@ -112,7 +115,7 @@ public final class TrainerResult {
     boolean watchesLog =
         weights.isPresent()
             || failure.isPresent()
-            || awaitsMask
+            || awaitsRecords
             || wanted.filter(id -> !training.contains(id)).isPresent();
     long news = RelayTransport.of(log.cluster()).news();
     boolean isDue = watchesLog && news != newsSeen && lastLook.plus(PAUSE).isBefore(Instant.now());
@@ -184,6 +187,7 @@ public final class TrainerResult {
     List<RunDefinition> over =
         log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList();
     List<RunView> views = new ArrayList<>(RunView.of(log, over));
+    awaitsRecords = views.removeIf(RunView::isFinishing);
     views.sort(Comparator.comparing(view -> view.finished().orElseThrow().getFinishedAt()));
     for (RunView view : views) {
       RunDefinition run = view.run();
@@ -225,8 +229,8 @@ public final class TrainerResult {
       partner.workload.checkNetwork(run);
       partner.workload.arrange(run);
     }
-    awaitsMask = !log.masks(run).containsKey(run.maskVersionIn(last + 1));
-    if (!awaitsMask) {
+    awaitsRecords = !log.masks(run).containsKey(run.maskVersionIn(last + 1));
+    if (!awaitsRecords) {
       weights =
           Optional.of(
               VerifiedWeights.of(new Provenance(partner.home, log), run, last, partner.say));
