@@ -15,11 +15,13 @@ public final class FreePorts {
   private static final int FIRST = 20_000;
   private static final int LAST = 32_000;
 
-  private final Random random = new Random();
-  private int next = FIRST + random.nextInt(LAST - FIRST);
+  /** Shared by all tests of a JVM, so that none gets the port of a server that is down. */
+  private static int next = FIRST + new Random().nextInt(LAST - FIRST);
+
+  private FreePorts() {}
 
   /** A port on which nobody listens. */
-  public int next() {
+  public static synchronized int next() {
     for (int tries = FIRST; tries < LAST; tries++) {
       next = next < LAST ? next + 1 : FIRST;
       try (ServerSocket socket = new ServerSocket()) {

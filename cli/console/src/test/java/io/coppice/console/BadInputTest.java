@@ -260,7 +260,7 @@ class BadInputTest {
 
   @Test
   void namesAClusterThatDoesNotAnswer() throws IOException {
-    int free = new FreePorts().next();
+    int free = FreePorts.next();
     Path soon = temporary.resolve("soon.properties");
     Files.writeString(soon, "default.api.timeout.ms=2000\nrequest.timeout.ms=2000\n");
     CommandRun run =

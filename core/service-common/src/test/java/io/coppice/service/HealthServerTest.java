@@ -28,7 +28,7 @@ class HealthServerTest {
 
   @BeforeEach
   void open() throws IOException {
-    port = new FreePorts().next();
+    port = FreePorts.next();
     operations = HealthServer.open(HOST, port);
   }
 

@@ -46,10 +46,10 @@ import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.service.ClusterOptions;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.FreePorts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -99,11 +99,8 @@ class RelayServerTest {
     cluster = EmbeddedCluster.startTemporary(new Sizing(2, 1, Optional.empty()));
     kafka = EventLog.of(cluster.config());
     run = kafka.define(Definitions.run("open-run").build());
-    int port;
-    try (ServerSocket socket = new ServerSocket(0)) {
-      port = socket.getLocalPort();
-    }
-    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + port);
+
+    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + FreePorts.next());
     relay = start();
   }
 

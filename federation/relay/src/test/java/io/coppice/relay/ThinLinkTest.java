@@ -27,10 +27,10 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.FreePorts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.File;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,10 +91,7 @@ class ThinLinkTest {
   static void open() throws Exception {
     cluster = EmbeddedCluster.startTemporary(new Sizing(2, 1, Optional.empty()));
     kafka = EventLog.of(cluster.config());
-    try (ServerSocket socket = new ServerSocket(0)) {
-      coalition =
-          Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
-    }
+    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + FreePorts.next());
     startRelay();
   }
 

@@ -44,7 +44,7 @@ final class Brokers implements AutoCloseable {
   private static final String CONTROLLER = "CONTROLLER";
 
   private final Path directory;
-  private final FreePorts ports = new FreePorts();
+
   private final int count;
   private final List<String> parties;
   private final String clusterId = Uuid.randomUuid().toString();
@@ -88,7 +88,7 @@ final class Brokers implements AutoCloseable {
   }
 
   private List<Integer> newPorts() {
-    return IntStream.range(0, count).mapToObj(i -> ports.next()).toList();
+    return IntStream.range(0, count).mapToObj(i -> FreePorts.next()).toList();
   }
 
   private JavaProcess prepare(int node) throws Exception {
@@ -126,7 +126,7 @@ final class Brokers implements AutoCloseable {
     listeners.put(CONTROLLER, address(controllers.get(node - 1)));
     advertised.put(DIRECT, address(direct.get(node - 1)));
     for (String party : parties) {
-      int exit = ports.next();
+      int exit = FreePorts.next();
       int entrance = entrances.get(party).get(node - 1);
       listeners.put(party, address(exit));
       advertised.put(party, address(entrance));

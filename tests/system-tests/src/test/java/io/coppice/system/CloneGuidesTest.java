@@ -98,7 +98,7 @@ class CloneGuidesTest {
           .contains("after round 20");
       assertThat(laptop.shell(guide.next("benchmark") + " --batch 1")).contains("accuracy");
 
-      String port = String.valueOf(new FreePorts().next());
+      String port = String.valueOf(FreePorts.next());
       String java = "PATH='%s/bin' ".formatted(System.getProperty("java.home"));
       laptop.type(java + guide.next("8000", port)).await("Send images");
       drawSeven(laptop.file("seven.png"));

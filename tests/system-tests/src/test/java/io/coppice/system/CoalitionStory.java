@@ -44,7 +44,7 @@ abstract class CoalitionStory {
   static final Path PATIENTS = Repository.file("data/breast-cancer/breast-cancer.csv");
 
   @TempDir Path directory;
-  final int port = new FreePorts().next();
+  final int port = FreePorts.next();
   final String address = "localhost:" + port;
   Machine operator;
 

@@ -133,7 +133,7 @@ class GuidesTest extends CoalitionStory {
       host.kill();
       operator.shell(guide.next("rm"));
       operator
-          .type(guide.next("new.example.org", "127.0.0.1:" + new FreePorts().next()))
+          .type(guide.next("new.example.org", "127.0.0.1:" + FreePorts.next()))
           .await("Ctrl-C ends it");
       Files.copy(operator.file("coalition/moved.txt"), reader.file("moved.txt"));
       reader.shell(guide.next("moved.txt"));

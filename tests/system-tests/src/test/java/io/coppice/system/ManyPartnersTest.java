@@ -20,12 +20,12 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.testing.Await;
+import io.coppice.testing.FreePorts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.StringWriter;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -58,10 +58,7 @@ class ManyPartnersTest {
   void open() throws Exception {
     Dataset test = Datasets.open(table("operator"), Split.TEST);
     cluster = new LocalCluster(test, test, directory.resolve("streams"));
-    try (ServerSocket socket = new ServerSocket(0)) {
-      coalition =
-          Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
-    }
+    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + FreePorts.next());
     Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort()).narrowed();
     relay =
         new RelayServer(cluster.kafka(), coalition.partners(), endpoint, new SimpleMeterRegistry());

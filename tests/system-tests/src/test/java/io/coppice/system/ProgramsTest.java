@@ -42,7 +42,7 @@ class ProgramsTest {
 
   /** Starts a program, waits until it is healthy, reads its metrics and stops it. */
   private String metricsOf(String health, Map<String, String> environment, String... command) {
-    int port = new FreePorts().next();
+    int port = FreePorts.next();
     try (JavaProcess program =
         Programs.program(command[0], directory, List.of(command))
             .environment(environment)

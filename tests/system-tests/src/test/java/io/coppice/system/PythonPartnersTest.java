@@ -30,13 +30,13 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
+import io.coppice.testing.FreePorts;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Repository;
 import io.coppice.testing.Tools;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,10 +90,7 @@ class PythonPartnersTest {
   @BeforeEach
   void open(LocalCluster shared) throws IOException {
     cluster = shared;
-    try (ServerSocket socket = new ServerSocket(0)) {
-      coalition =
-          Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
-    }
+    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + FreePorts.next());
     Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort());
     relay =
         new RelayServer(cluster.kafka(), coalition.partners(), endpoint, new SimpleMeterRegistry());

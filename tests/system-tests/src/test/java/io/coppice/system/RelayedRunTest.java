@@ -15,9 +15,9 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.FreePorts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
@@ -59,17 +59,11 @@ class RelayedRunTest {
   @BeforeEach
   void open(LocalCluster shared) throws Exception {
     cluster = shared;
-    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + freePort());
+    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + FreePorts.next());
     Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort());
     relay =
         new RelayServer(cluster.kafka(), coalition.partners(), endpoint, new SimpleMeterRegistry());
     proxy = new TestProxy(coalition.address().getPort(), PASSWORD);
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0)) {
-      return socket.getLocalPort();
-    }
   }
 
   @AfterEach

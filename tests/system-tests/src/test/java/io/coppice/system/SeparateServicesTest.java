@@ -46,8 +46,8 @@ class SeparateServicesTest {
 
   private static final List<String> PARTNERS = List.of("a", "b", "c");
 
-  private final int brokerPort = new FreePorts().next();
-  private final int registryPort = new FreePorts().next();
+  private final int brokerPort = FreePorts.next();
+  private final int registryPort = FreePorts.next();
   private final Map<String, List<Thread>> programs = new HashMap<>();
   @TempDir private Path directory;
   private HostServices host;

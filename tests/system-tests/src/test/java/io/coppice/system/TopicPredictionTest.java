@@ -191,7 +191,7 @@ class TopicPredictionTest {
     // Small batches keep the victim's transactions open for longer.
     Files.writeString(
         partner.file("victim.properties"), "transactional.id=victim\nbatch.size=2000\n");
-    int port = new FreePorts().next();
+    int port = FreePorts.next();
     Command victim = predict("many", "--http-port 0 --kafka-config victim.properties");
     Command survivor = predict("many", "--http-port " + port);
     Await.until(
@@ -276,7 +276,7 @@ class TopicPredictionTest {
         "avro",
         null,
         "{\"crp\":12,\"oxygen\":\"mask\",\"note\":\"%s\"}".formatted("é".repeat(400_000)));
-    int port = new FreePorts().next();
+    int port = FreePorts.next();
     Files.writeString(
         partner.file("own.properties"), "schema.registry.url=http://ann:secret@127.0.0.1:" + port);
     predict("avro", "--http-port 0 --kafka-config own.properties").await("Answers are paused");
