@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.schemas.Topic;
+import io.coppice.testing.Await;
 import io.coppice.testing.JavaProcess;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -78,7 +79,7 @@ class EmbeddedBrokerTest {
     Thread.sleep(500); // The transaction has timed out before the broker is back.
     try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
       TestLog.write(broker.bootstrap(), "texts", List.of("ash"));
-      assertThat(TestLog.awaitCommitted(broker.bootstrap(), "texts", 3, Duration.ofSeconds(30)))
+      assertThat(TestLog.awaitCommitted(broker.bootstrap(), "texts", 3, Await.LIMIT))
           .containsExactly("oak", "hazel", "ash");
     }
   }

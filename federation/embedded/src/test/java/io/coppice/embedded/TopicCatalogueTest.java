@@ -7,6 +7,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.MismatchException;
 import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -182,7 +183,7 @@ class TopicCatalogueTest {
 
   /** A broker shows a new configuration a moment after the controller confirmed it. */
   private static void awaitRetention(String topic, String expected) throws Exception {
-    long giveUp = System.nanoTime() + Duration.ofSeconds(10).toNanos();
+    long giveUp = System.nanoTime() + Await.LIMIT.toNanos();
     while (!retention(topic).equals(expected) && System.nanoTime() < giveUp) {
       Thread.sleep(20);
     }

@@ -45,6 +45,7 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.service.ClusterOptions;
+import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.FreePorts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -71,6 +72,8 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.TransactionState;
 import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -145,7 +148,26 @@ class RelayServerTest {
     return new MetricEntry(run.id(), new AgentRound(round, agent, 1.0, 1L, 1L));
   }
 
+  /** A commit returns before its records are visible to readers. */
+  private static void awaitCommits() {
+    try (Admin admin = Admin.create(kafka.cluster().kafka())) {
+      Await.until(
+          "all commits are visible",
+          () ->
+              admin
+                  .listTransactions()
+                  .all()
+                  .toCompletionStage()
+                  .toCompletableFuture()
+                  .join()
+                  .stream()
+                  .noneMatch(one -> one.state() == TransactionState.PREPARE_COMMIT),
+          () -> "");
+    }
+  }
+
   private static List<Integer> roundsOf(EventLog log, String agent) {
+    awaitCommits();
     List<Integer> rounds = new ArrayList<>();
     log.read(
         run,
@@ -573,6 +595,7 @@ class RelayServerTest {
       sink.send(place, key, value);
       sink.commit();
     }
+    awaitCommits();
   }
 
   @Test
@@ -691,6 +714,7 @@ class RelayServerTest {
           request(
               path, new String(body, ISO_8859_1), login, RelayClient.REPEATED_HEADER + ": true"));
     }
+    awaitCommits();
     List<LogReader.Entry> joins = new ArrayList<>();
     kafka.read(run, Topic.AGENTS, run.since(), joins::add);
     assertThat(joins).hasSize(2);
@@ -791,6 +815,7 @@ class RelayServerTest {
             .map(value -> new Written(new Place(Topic.METRICS, 0), run.id(), value))
             .toArray(Written[]::new);
     assertThat(commit(login, small)).startsWith("200");
+    awaitCommits();
     List<Line> lines = new ArrayList<>();
     try {
       String index = request("GET /v1/index?from=metrics-0@0&wait=0", "", login);

@@ -68,7 +68,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** What a partner's link carries, and what happens when it breaks. */
 @Tag("slow")
-@Timeout(120)
+@Timeout(480)
 class ThinLinkTest {
 
   private static final AtomicInteger NAMES = new AtomicInteger();

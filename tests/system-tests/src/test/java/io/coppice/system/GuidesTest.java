@@ -95,6 +95,7 @@ class GuidesTest extends CoalitionStory {
     try (Guide guide = new Guide("docs/series.md")) {
       assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");
       awaitEnd("tumours-2");
+      awaitChoice(reader, "tumours-2"); // a partner that is two runs behind would skip this model
       operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
       agree("At least 2 other runs have used the same data");
       awaitEnd("tumours-3");
@@ -118,7 +119,6 @@ class GuidesTest extends CoalitionStory {
       assertThat(reader.shell(guide.next("join"))).contains("No question is open.");
       guide.skip("coppice join --remove-service", needsRoot);
 
-      awaitChoice(reader, "tumours-2");
       awaitChoice(reader, "tumours-4");
       assertThat(reader.shell(guide.next("model use"))).contains("current model is tumours-2");
       assertThat(reader.shell(guide.next("previous"))).contains("current model is tumours-1");

@@ -30,6 +30,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
+import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Repository;
@@ -46,7 +47,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -519,7 +519,7 @@ class PythonPartnersTest {
     try {
       RunLog log = cluster.finish(run);
       for (Process script : scripts) {
-        assertThat(script.waitFor(1, TimeUnit.MINUTES)).as("the script ends").isTrue();
+        assertThat(script.waitFor(Await.LIMIT)).as("the script ends").isTrue();
         assertThat(script.exitValue()).isZero();
       }
       return log;
