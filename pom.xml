@@ -692,6 +692,14 @@
               </execution>
             </executions>
           </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!-- For .ci/run. Error Prone takes about as long as the compiler itself. -->
+    <profile>
+      <id>error-prone</id>
+      <build>
+        <plugins>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
