@@ -30,7 +30,6 @@ import io.coppice.run.view.EventText;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Basis;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EvaluationMode;
@@ -162,7 +161,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     this.metrics = metrics;
     this.basis =
         Basis.newBuilder()
-            .setDefinition(ContentDigest.of(run.definition()))
+            .setDefinition(run.digestBytes())
             .setClosed(NONE)
             .setMask(NONE)
             .setDeltas(NONE)

@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import org.apache.avro.Schema;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
@@ -93,6 +95,11 @@ public final class ContentDigest {
   private static final Set<String> FLAGGED =
       Set.of("CostCoefficients.fleetQuantile", "MaskPublished.decision");
 
+  private record CoveredField(int position, BiConsumer<ContentDigest, Object> writer) {}
+
+  /** Looking up the rules above for every value would take longer than hashing it. */
+  private static final Map<Class<?>, List<CoveredField>> COVERED = new ConcurrentHashMap<>();
+
   private final MessageDigest sha256 = newSha256();
   private final ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
 
@@ -152,35 +159,43 @@ public final class ContentDigest {
   }
 
   private ContentDigest fields(SpecificRecord record) {
-    Schema schema = record.getSchema();
-    List<String> order = ORDER.get(schema.getName());
-    if (order == null) {
-      schema.getFields().forEach(field -> field(record, field));
-    } else {
-      order.forEach(name -> field(record, schema.getField(name)));
+    for (CoveredField field :
+        COVERED.computeIfAbsent(record.getClass(), _ -> coveredFields(record.getSchema()))) {
+      field.writer().accept(this, record.get(field.position()));
     }
     return this;
   }
 
-  private void field(SpecificRecord record, Schema.Field field) {
-    String name = record.getSchema().getName() + "." + field.name();
-    Object value = record.get(field.pos());
-    if (NEVER.contains(name)) {
-      return;
-    }
+  private static List<CoveredField> coveredFields(Schema schema) {
+    List<String> order = ORDER.get(schema.getName());
+    return (order == null ? schema.getFields().stream() : order.stream().map(schema::getField))
+        .filter(field -> !NEVER.contains(schema.getName() + "." + field.name()))
+        .map(field -> new CoveredField(field.pos(), writer(schema, field)))
+        .toList();
+  }
+
+  private static BiConsumer<ContentDigest, Object> writer(Schema schema, Schema.Field field) {
+    String name = schema.getName() + "." + field.name();
     if (!field.hasDefaultValue() || ALWAYS.contains(name)) {
-      value(value);
-    } else if (FLAGGED.contains(name)) {
-      integer(value == null ? 0 : 1);
-      if (value != null) {
-        value(value);
-      }
-    } else if (!Objects.equals(value, SpecificData.get().getDefaultValue(field))) {
-      if (!name.equals("MaskPublished.cost")) {
-        integer(-1).value(field.name());
-      }
-      value(value);
+      return ContentDigest::value;
     }
+    if (FLAGGED.contains(name)) {
+      return (digest, value) -> {
+        digest.integer(value == null ? 0 : 1);
+        if (value != null) {
+          digest.value(value);
+        }
+      };
+    }
+    Object unset = SpecificData.get().getDefaultValue(field);
+    return (digest, value) -> {
+      if (!Objects.equals(value, unset)) {
+        if (!name.equals("MaskPublished.cost")) {
+          digest.integer(-1).value(field.name());
+        }
+        digest.value(value);
+      }
+    };
   }
 
   private ContentDigest value(Object value) {
@@ -208,7 +223,7 @@ public final class ContentDigest {
   }
 
   private ContentDigest integer(long value) {
-    sha256.update(number.clear().putLong(value).flip());
+    sha256.update(number.putLong(0, value).array());
     return this;
   }
 

@@ -433,7 +433,7 @@ final class RunCoordinator {
   // Definition, agents, masks, commands
 
   void accept(long at) {
-    append(new RunAccepted(ContentDigest.of(run.definition()), Instant.ofEpochMilli(at)), at);
+    append(new RunAccepted(run.digestBytes(), Instant.ofEpochMilli(at)), at);
   }
 
   /**

@@ -212,7 +212,7 @@ final class LedgerVerifier implements AutoCloseable {
   }
 
   private void checkDefinition(LogRecord record, RunAccepted event) {
-    if (!event.getDefinitionDigest().equals(ContentDigest.of(run.definition()))) {
+    if (!event.getDefinitionDigest().equals(run.digestBytes())) {
       throw definitionViolation(record, event);
     }
     Failures.throwIf(

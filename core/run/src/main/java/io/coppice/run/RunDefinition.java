@@ -59,11 +59,13 @@ import java.util.stream.Stream;
  * @param since the record's timestamp in milliseconds; all other records of the run are newer,
  *     except initial weights
  * @param network empty until somebody asks for the layers
+ * @param knownDigest empty until somebody asks for the {@link #digestBytes}
  */
 public record RunDefinition(
     TrainingRun definition,
     long since,
     AtomicReference<Architecture> network,
+    AtomicReference<ByteBuffer> knownDigest,
     ParameterLayout layout) {
 
   public static final int INITIAL_PRUNING_ROUND = -1;
@@ -118,7 +120,14 @@ public record RunDefinition(
         "The costs are for %d layers, not %d.",
         costs,
         layout.prunable().size());
-    return new RunDefinition(run, since, new AtomicReference<>(), layout);
+    return new RunDefinition(run, since, new AtomicReference<>(), new AtomicReference<>(), layout);
+  }
+
+  /** The {@link ContentDigest} of the definition, which every update names. */
+  public ByteBuffer digestBytes() {
+    return knownDigest
+        .updateAndGet(known -> known == null ? ContentDigest.of(definition) : known)
+        .duplicate();
   }
 
   /** Network and layout follow from the definition. */
@@ -206,7 +215,7 @@ public record RunDefinition(
 
   /** The digest that people compare, in hexadecimal digits. */
   public String digest() {
-    return Digests.hex(ContentDigest.of(definition));
+    return Digests.hex(digestBytes());
   }
 
   /** Whether its sums are {@link Disclosure#RAW_COUNTS}. */

@@ -227,7 +227,8 @@ class GaussianAccountantTest {
           new ModelDefinition(
               List.of(), null, new EarlierRound(from, 0, ByteBuffer.allocate(32)), true));
     }
-    return new RunDefinition(named.build(), 0, new AtomicReference<>(), run.layout());
+    return new RunDefinition(
+        named.build(), 0, new AtomicReference<>(), new AtomicReference<>(), run.layout());
   }
 
   @Test

@@ -168,7 +168,7 @@ public final class Admission {
    */
   public Optional<Fault> start(Basis basis, ByteBuffer closed) {
     String other =
-        !basis.getDefinition().equals(ContentDigest.of(run.definition()))
+        !basis.getDefinition().equals(run.digestBytes())
             ? "another definition of the run"
             : !basis.getClosed().equals(closed)
                 ? "other rounds before it"

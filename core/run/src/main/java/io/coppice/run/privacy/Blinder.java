@@ -2,7 +2,6 @@ package io.coppice.run.privacy;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
@@ -34,7 +33,7 @@ public final class Blinder {
   public Blinder(RunDefinition run, Map<String, KeeperKeys> keepers, int round, String agentId) {
     this.run = run;
     this.round = round;
-    ByteBuffer definition = ContentDigest.of(run.definition());
+    ByteBuffer definition = run.digestBytes();
     try {
       for (String keeper : run.definition().getPrivacy().getKeepers()) {
         if (run.mayLackKeepers() && !keepers.containsKey(keeper)) {

@@ -50,10 +50,6 @@ public record RunKeys(KeyPair x25519, KeyPair mlKem) {
 
   private static ByteBuffer signed(RunDefinition run, String keeper, KeeperKeys keys) {
     return ContentDigest.ofValues(
-        "KeeperKeys",
-        ContentDigest.of(run.definition()),
-        keeper,
-        keys.getX25519(),
-        keys.getMlKem());
+        "KeeperKeys", run.digestBytes(), keeper, keys.getX25519(), keys.getMlKem());
   }
 }

@@ -41,7 +41,7 @@ public final class Unblinder {
       KeeperKeys published,
       ByteBuffer list) {
     this.run = run;
-    this.definition = ContentDigest.of(run.definition());
+    this.definition = run.digestBytes();
     this.round = round;
     this.keeper = keeper;
     this.keys = keys;

@@ -76,7 +76,12 @@ class SumAlgorithmTest {
   private final TwoRounds algorithm = new TwoRounds();
   private final TrainingRun definition = Definitions.run("sums").setRounds(2).build();
   private final RunDefinition run =
-      new RunDefinition(definition, 0, new AtomicReference<>(), algorithm.layout(definition));
+      new RunDefinition(
+          definition,
+          0,
+          new AtomicReference<>(),
+          new AtomicReference<>(),
+          algorithm.layout(definition));
 
   private RunModel after(long[]... totals) {
     Mask mask = Mask.full(run.layout());

@@ -15,6 +15,7 @@ import io.coppice.schemas.TrustedRecords;
 import io.coppice.testing.Definitions;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Definitions and rounds for policies. Their layouts are so small that masks can be worked out by
@@ -59,7 +60,8 @@ final class PolicyRun {
   }
 
   static RunDefinition of(TrainingRun run, ParameterLayout layout) {
-    return new RunDefinition(run, 0, RunDefinition.of(run, 0).network(), layout);
+    return new RunDefinition(
+        run, 0, RunDefinition.of(run, 0).network(), new AtomicReference<>(), layout);
   }
 
   static ParameterLayout layout(int... weights) {

@@ -39,7 +39,10 @@ class ScriptPartnerTest {
     run.getEvaluation().setMode(EvaluationMode.FEDERATED);
 
     assertThatThrownBy(
-            () -> ScriptEvaluator.check(new RunDefinition(run, 0, new AtomicReference<>(), layout)))
+            () ->
+                ScriptEvaluator.check(
+                    new RunDefinition(
+                        run, 0, new AtomicReference<>(), new AtomicReference<>(), layout)))
         .hasMessageContaining("evaluation.mode=central");
   }
 }

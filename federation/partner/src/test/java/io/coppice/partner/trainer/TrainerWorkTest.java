@@ -225,7 +225,8 @@ class TrainerWorkTest {
   }
 
   private float[] work(TrainingRun definition, Trainer own, int round) {
-    RunDefinition run = new RunDefinition(definition, 0, new AtomicReference<>(), LAYOUT);
+    RunDefinition run =
+        new RunDefinition(definition, 0, new AtomicReference<>(), new AtomicReference<>(), LAYOUT);
     TrainerSamples samples =
         new TrainerSamples(
             run, own, home(), new ConsentPolicy(home()), note -> said.add(note.toString()));
