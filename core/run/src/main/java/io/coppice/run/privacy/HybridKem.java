@@ -10,6 +10,9 @@ import javax.crypto.KDF;
 import javax.crypto.KEM;
 import javax.crypto.SecretKey;
 import javax.crypto.spec.HKDFParameterSpec;
+import org.apache.kafka.common.cache.Cache;
+import org.apache.kafka.common.cache.LRUCache;
+import org.apache.kafka.common.cache.SynchronizedCache;
 import org.apache.kafka.common.utils.Utils;
 
 /**
@@ -22,24 +25,26 @@ final class HybridKem {
   static final String X25519 = "X25519";
   static final String ML_KEM = "ML-KEM-768";
 
-  /** Bytes of the two encapsulations. */
-  private static final int X25519_BYTES = 32;
-
   private static final int ML_KEM_BYTES = 1088;
 
-  static final int ENCAPSULATION_BYTES = X25519_BYTES + ML_KEM_BYTES;
+  static final int ENCAPSULATION_BYTES = DhKem.BYTES + ML_KEM_BYTES;
 
   /**
    * @param encapsulation tells the keeper the secret
    */
   record Encapsulated(SecretKey secret, ByteBuffer encapsulation) {}
 
+  private record Encoded(String algorithm, ByteBuffer der) {}
+
+  /** An agent uses the same keys in every round. */
+  private static final Cache<Encoded, PublicKey> KEYS =
+      new SynchronizedCache<>(new LRUCache<>(256));
+
   private HybridKem() {}
 
   /** A new secret for the owner of these keys. */
   static Encapsulated encapsulate(KeeperKeys keys) throws GeneralSecurityException {
-    KEM.Encapsulated x25519 =
-        KEM.getInstance("DHKEM").newEncapsulator(key(X25519, keys.getX25519())).encapsulate();
+    KEM.Encapsulated x25519 = DhKem.encapsulate(key(X25519, keys.getX25519()));
     KEM.Encapsulated mlKem =
         KEM.getInstance("ML-KEM").newEncapsulator(key(ML_KEM, keys.getMlKem())).encapsulate();
     return new Encapsulated(
@@ -53,11 +58,11 @@ final class HybridKem {
   /** The secret in an encapsulation. */
   static SecretKey decapsulate(RunKeys keys, ByteBuffer encapsulation)
       throws GeneralSecurityException {
-    byte[] x25519 = new byte[X25519_BYTES];
+    byte[] x25519 = new byte[DhKem.BYTES];
     byte[] mlKem = new byte[ML_KEM_BYTES];
     encapsulation.duplicate().get(x25519).get(mlKem);
     return combine(
-        KEM.getInstance("DHKEM").newDecapsulator(keys.x25519().getPrivate()).decapsulate(x25519),
+        DhKem.decapsulate(keys.x25519(), x25519),
         KEM.getInstance("ML-KEM").newDecapsulator(keys.mlKem().getPrivate()).decapsulate(mlKem));
   }
 
@@ -70,7 +75,13 @@ final class HybridKem {
 
   /** Reads a public key from its X.509 encoding. */
   static PublicKey key(String algorithm, ByteBuffer der) throws GeneralSecurityException {
-    return KeyFactory.getInstance(algorithm)
-        .generatePublic(new X509EncodedKeySpec(Utils.toArray(der)));
+    byte[] bytes = Utils.toArray(der);
+    Encoded encoded = new Encoded(algorithm, ByteBuffer.wrap(bytes));
+    PublicKey key = KEYS.get(encoded);
+    if (key == null) {
+      key = KeyFactory.getInstance(algorithm).generatePublic(new X509EncodedKeySpec(bytes));
+      KEYS.put(encoded, key);
+    }
+    return key;
   }
 }
