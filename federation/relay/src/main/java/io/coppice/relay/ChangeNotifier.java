@@ -1,5 +1,6 @@
 package io.coppice.relay;
 
+import io.coppice.run.log.LogTail;
 import io.coppice.run.log.Place;
 import io.coppice.run.relay.Wire;
 import io.coppice.schemas.ContentDigest;

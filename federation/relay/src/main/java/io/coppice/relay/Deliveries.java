@@ -2,6 +2,7 @@ package io.coppice.relay;
 
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.LogTail;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.relay.Wire;

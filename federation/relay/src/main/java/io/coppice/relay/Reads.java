@@ -2,6 +2,7 @@ package io.coppice.relay;
 
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.LogTail;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.RecordSource.Fetched;
@@ -59,21 +60,8 @@ final class Reads implements AutoCloseable {
     for (int r = 0; r < READERS; r++) {
       readers.add(Optional.empty());
     }
-    List<Place> places = new ArrayList<>();
-    this.tail =
-        new LogTail(
-            borrow(
-                reader -> {
-                  for (Topic topic : Topic.values()) {
-                    int count = topic.isInternal() ? 0 : reader.partitions(topic);
-                    partitions.put(topic, count);
-
-                    for (int p = 0; p < count; p++) {
-                      places.add(new Place(topic, p));
-                    }
-                  }
-                  return reader.offsets(places, RecordSource.END);
-                }));
+    this.tail = borrow(LogTail::atEnd);
+    tail.next().keySet().forEach(place -> partitions.merge(place.topic(), 1, Integer::sum));
     // Follows the log from where the last attempt has stopped.
     Supplier<RestartingWorker.Work> attempts =
         () ->
@@ -91,7 +79,7 @@ final class Reads implements AutoCloseable {
 
   /** Number of partitions of a topic; 0 if partners cannot read it. */
   int partitions(Topic topic) {
-    return partitions.get(topic);
+    return partitions.getOrDefault(topic, 0);
   }
 
   LogTail tail() {

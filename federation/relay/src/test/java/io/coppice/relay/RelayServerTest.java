@@ -14,6 +14,7 @@ import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
+import io.coppice.run.log.LogTail;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;

@@ -27,6 +27,7 @@ import io.coppice.pruning.PruningService.TestData;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
+import io.coppice.run.log.SharedReader;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
@@ -66,6 +67,9 @@ public final class Federation implements AutoCloseable {
   private final SharedDevice device;
 
   private final List<KeeperService> keepers = new ArrayList<>();
+
+  /** Each keeper has four readers, which all want the same records. Null without keepers. */
+  private SharedReader sharedReader;
 
   private Federation(Path directory, HostServices services) {
     this.directory = directory;
@@ -141,9 +145,10 @@ public final class Federation implements AutoCloseable {
 
   /** Starts the keepers with the first private run. They also serve those that follow. */
   private void startKeepers(RunDefinition run) {
-    if (!keepers.isEmpty()) {
+    if (!keepers.isEmpty() || !run.isPrivate()) {
       return;
     }
+    sharedReader = new SharedReader(log.cluster());
     Map<String, ByteBuffer> known = new HashMap<>();
     run.partners()
         .forEach(one -> known.put(one.getName(), key(directory, one.getName()).publicKey()));
@@ -261,6 +266,7 @@ public final class Federation implements AutoCloseable {
   public void close() {
     // In parallel, because each waits for its last poll.
     keepers.parallelStream().forEach(keeper -> Utils.closeQuietly(keeper, "a keeper"));
+    Utils.closeQuietly(sharedReader, "the shared reader");
     services.close();
   }
 }

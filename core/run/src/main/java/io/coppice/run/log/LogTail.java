@@ -1,8 +1,6 @@
-package io.coppice.relay;
+package io.coppice.run.log;
 
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.Place;
-import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
@@ -23,12 +21,14 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The newest records of all partitions in memory. So the brokers send each record once, however
- * many partners wait for it.
+ * many readers wait for it.
  */
-final class LogTail {
+public final class LogTail {
 
   /** Holds the aggregates of several rounds of a usual run. */
   private static final long MEMORY_BYTES = 64 << 20;
@@ -43,7 +43,7 @@ final class LogTail {
   private static final Duration POLL = Duration.ofMillis(500);
 
   /** What an answer holds, unless a single record is larger. */
-  static final long ANSWER_BYTES = 4 << 20;
+  public static final long ANSWER_BYTES = 4 << 20;
 
   /** A partition from an offset to its end. */
   private static final class Part {
@@ -91,19 +91,31 @@ final class LogTail {
   /**
    * @param ends where the partitions end now
    */
-  LogTail(Map<Place, Long> ends) {
+  public LogTail(Map<Place, Long> ends) {
     ends.forEach((place, end) -> parts.put(place, new Part(end)));
   }
 
+  /** An empty tail at the end of all topics, except the aggregator's internal ones. */
+  public static LogTail atEnd(RecordSource source) {
+    List<Place> places =
+        Stream.of(Topic.values())
+            .filter(topic -> !topic.isInternal())
+            .flatMap(
+                topic ->
+                    IntStream.range(0, source.partitions(topic)).mapToObj(p -> new Place(topic, p)))
+            .toList();
+    return new LogTail(source.offsets(places, RecordSource.END));
+  }
+
   /** The next offset to read in each partition. */
-  synchronized Map<Place, Long> next() {
+  public synchronized Map<Place, Long> next() {
     Map<Place, Long> next = new HashMap<>();
     parts.forEach((place, part) -> next.put(place, part.next));
     return next;
   }
 
   /** Adds what follows, and wakes those who wait for it. */
-  synchronized void add(Fetched fetched) {
+  public synchronized void add(Fetched fetched) {
     fetched
         .entries()
         .forEach(entry -> (entry.topic() == Topic.UPDATES ? updates : others).add(entry));
@@ -132,7 +144,7 @@ final class LogTail {
   }
 
   /** Whether all records from an offset on are in memory. */
-  synchronized boolean holds(Place place, long offset) {
+  public synchronized boolean holds(Place place, long offset) {
     return parts.containsKey(place) && offset >= parts.get(place).from;
   }
 
@@ -141,7 +153,8 @@ final class LogTail {
    *
    * @return empty if some of the records are no longer in memory
    */
-  Optional<Fetched> read(Map<Place, Long> from, Duration atMost) throws InterruptedException {
+  public Optional<Fetched> read(Map<Place, Long> from, Duration atMost)
+      throws InterruptedException {
     CountDownLatch news = new CountDownLatch(1);
     synchronized (this) {
       Optional<Fetched> now = read(from);
@@ -191,7 +204,7 @@ final class LogTail {
    *
    * @param first sees each record before those who wait for it
    */
-  void follow(RecordSource source, Consumer<Entry> first, BooleanSupplier stopped) {
+  public void follow(RecordSource source, Consumer<Entry> first, BooleanSupplier stopped) {
     while (!stopped.getAsBoolean()) {
       Fetched fetched = source.fetch(next(), POLL);
       fetched.entries().forEach(first);

@@ -1,10 +1,7 @@
-package io.coppice.relay;
+package io.coppice.run.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.Place;
-import io.coppice.run.log.RecordSource;
 import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.Map;
