@@ -98,7 +98,9 @@ public final class Network implements AutoCloseable {
         "The network has %d parameters, not %d.",
         size,
         parameters.length);
-    checkArgument(wanted.layout().equals(layout()), "The mask belongs to another model.");
+    checkArgument(
+        wanted.equals(mask) || wanted.layout().equals(layout()),
+        "The mask belongs to another model.");
     leaves.forEach(Layer::forgetGradients);
     leaves.forEach(layer -> layer.load(parameters, wanted));
     mask = wanted;

@@ -73,8 +73,8 @@ abstract class WeightedLayer extends Layer {
       }
       int layer = wanted.layout().prunable().indexOf(weight);
       computation.prune(layer < 0 ? null : wanted.bits(layer));
-      mask = wanted;
     }
+    mask = wanted; // the same object is quicker to compare than an equal one
     computation.load(parameters, weight.offset());
     if (biasTensor != null) {
       System.arraycopy(parameters, biasTensor.offset(), bias, 0, bias.length);

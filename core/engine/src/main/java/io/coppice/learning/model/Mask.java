@@ -271,7 +271,8 @@ public final class Mask {
 
   @Override
   public boolean equals(Object other) {
-    return other instanceof Mask mask && mask.layout.equals(layout) && mask.layers.equals(layers);
+    return other == this
+        || (other instanceof Mask mask && mask.layout.equals(layout) && mask.layers.equals(layers));
   }
 
   @Override

@@ -2,8 +2,10 @@ package io.coppice.learning.training;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.CompactStack;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * An agent's part of a round with differential privacy: minus the sum of the gradients of all
@@ -66,27 +68,30 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
       Mask mask,
       double sensitivity,
       Scaling scaling) {
-    // All records share these vectors: collecting one for each took longer than the training.
-    float[] before = mask.appliedTo(model);
+    // Cut units have no gradient, so the vectors leave them out. All records share these vectors:
+    // collecting one for each took longer than the training.
+    Optional<CompactStack> compact = trainer.prepareSteps(data, model, mask);
+    Mask active = compact.map(CompactStack::mask).orElse(mask);
+    float[] before = active.appliedTo(compact.map(left -> left.parameters(model)).orElse(model));
     float[] after = before.clone();
-    float[] change = new float[model.length];
-    float[] step = new float[model.length];
+    float[] change = new float[before.length];
+    float[] step = new float[before.length];
     // Samples without a known label are computed, too. Otherwise the time would count a class.
-    float[] discarded = new float[model.length];
-    long[] numbers = new long[model.length];
+    float[] discarded = new float[before.length];
+    long[] numbers = new long[before.length];
     int leftOut = 0;
     for (int[] samples : data.records()) {
       Arrays.fill(step, 0);
       for (int sample : samples) {
-        trainer.step(data, sample, before, mask, after);
+        trainer.step(data, sample, before, active, after);
         subtract(after, before, change);
         addScaled(
             change, scaling.of(change, samples.length), data.isKnown(sample) ? step : discarded);
       }
       leftOut += add(step, sensitivity, numbers) ? 0 : 1;
     }
-    return new ClippedGradientSum(
-        Arrays.stream(mask.activeIndexes()).mapToLong(i -> numbers[i]).toArray(), leftOut);
+    long[] sum = Arrays.stream(active.activeIndexes()).mapToLong(i -> numbers[i]).toArray();
+    return new ClippedGradientSum(compact.map(left -> left.spread(sum)).orElse(sum), leftOut);
   }
 
   private static void subtract(float[] after, float[] before, float[] change) {

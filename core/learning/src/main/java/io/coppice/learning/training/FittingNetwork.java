@@ -89,6 +89,11 @@ final class FittingNetwork implements AutoCloseable {
         .orElseGet(() -> network.activeDelta(model));
   }
 
+  /** What the network has of the model; empty if it has all units. */
+  Optional<CompactStack> compact() {
+    return used;
+  }
+
   /** The network for the mask. */
   Network network() {
     return network;

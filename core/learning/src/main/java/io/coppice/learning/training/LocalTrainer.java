@@ -12,7 +12,9 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import io.coppice.learning.pruning.CompactStack;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -107,15 +109,25 @@ public final class LocalTrainer {
   }
 
   /**
-   * One step of size 1 on a single sample.
+   * Prepares for calls of {@link #step}.
+   *
+   * @return the smaller network that they train; empty if it is the whole one
+   */
+  Optional<CompactStack> prepareSteps(Dataset data, float[] model, Mask mask) {
+    check(data, new int[1], 1, model, null);
+    fitting.load(model, mask, false);
+    return fitting.compact();
+  }
+
+  /**
+   * One step of size 1 on a single sample. Parameters and mask are those of the network from {@link
+   * #prepareSteps}.
    *
    * @param after takes the active parameters, in layout order
    */
   void step(Dataset data, int sample, float[] model, Mask mask, float[] after) {
-    int[] samples = {sample};
-    check(data, samples, 1, model, null);
-    fitting.load(model, mask, true);
-    fitting.batch().forward(data, samples, 0);
+    fitting.network().load(model, mask);
+    fitting.batch().forward(data, new int[] {sample}, 0);
     fitting.network().train(fitting.batch().logitGradient(), 1, Collect.NOTHING);
     fitting.network().store(after);
   }

@@ -150,4 +150,13 @@ public final class CompactStack {
     }
     return full;
   }
+
+  /** The same for whole numbers. */
+  public long[] spread(long[] active) {
+    long[] full = new long[fullActive];
+    for (int i = 0; i < active.length; i++) {
+      full[places[i]] = active[i];
+    }
+    return full;
+  }
 }

@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.learning.data.Dataset;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -118,8 +119,8 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
 
   @Override
   public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    Dataset train = data.train().cached();
     return (model, _) ->
-        Optional.of(
-            device.train(run, trainer -> RecordWork.train(run, model, data.train(), trainer)));
+        Optional.of(device.train(run, trainer -> RecordWork.train(run, model, train, trainer)));
   }
 }
