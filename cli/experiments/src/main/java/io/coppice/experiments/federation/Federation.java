@@ -88,7 +88,7 @@ public final class Federation implements AutoCloseable {
    * @throws EmbeddedClusterException if something cannot be started
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
-    WarmUp.ahead();
+    WarmUp.ahead(test.height() > 1);
     out.printf(
         "Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);

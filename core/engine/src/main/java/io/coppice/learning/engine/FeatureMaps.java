@@ -129,18 +129,18 @@ record FeatureMaps(
 
   /** The same, with a given number of floats from a sample to the next. */
   void importSamples(float[] source, int pitch) {
+    if (isTight()) { // as for tables, where the loops below would take longer than the layers
+      for (int n = 0; n < samples; n++) {
+        copy(source, n * pitch, 1, values, n, batch);
+      }
+      return;
+    }
     int width = shape.width();
     for (int c = 0; c < shape.channels(); c++) {
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
-        // For tables, an inner loop for each value would take longer than their layers.
-        if (width == 1) {
-          for (int n = 0; n < samples; n++) {
-            values[q + n] = source[p + n * pitch];
-          }
-          continue;
-        }
+
         for (int n = 0; n < samples; n++, p += pitch) {
           for (int x = 0; x < width; x++) {
             values[q + x * batch + n] = source[p + x];
@@ -157,19 +157,35 @@ record FeatureMaps(
 
   /** The same, with a given number of floats from a sample to the next. */
   void exportSamples(float[] target, int pitch) {
+    if (isTight()) {
+      for (int n = 0; n < samples; n++) {
+        copy(values, n, batch, target, n * pitch, 1);
+      }
+      return;
+    }
     int width = shape.width();
     for (int c = 0; c < shape.channels(); c++) {
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
-        for (int x = 0;
-            x < width;
-            x++) { // the outer loop, because the rows of a table have width 1
+        for (int x = 0; x < width; x++) {
           for (int n = 0; n < samples; n++) {
             target[p + n * pitch + x] = values[q + x * batch + n];
           }
         }
       }
+    }
+  }
+
+  /** Copies one sample, whose values are a step apart. */
+  private void copy(float[] from, int p, int fromStep, float[] to, int q, int toStep) {
+    int size = shape.size();
+    if (batch == 1) {
+      System.arraycopy(from, p, to, q, size);
+      return;
+    }
+    for (int i = 0; i < size; i++) {
+      to[q + i * toStep] = from[p + i * fromStep];
     }
   }
 

@@ -49,15 +49,17 @@ public final class WarmUp {
    */
   public static CompletableFuture<Void> start(CompletableFuture<?> turn) {
     isPending = true;
-    return turn.thenRunAsync(() -> compile(() -> isPending), THREAD);
+    return turn.thenRunAsync(() -> compile(true, () -> isPending), THREAD);
   }
 
   /**
    * Compiles the fast kernels while a program starts. Networks use them all the time, so a seed
    * gives the same bits.
+   *
+   * @param forImages false leaves out convolutions and sparse layers
    */
-  public static void ahead() {
-    THREAD.execute(() -> compile(() -> true));
+  public static void ahead(boolean forImages) {
+    THREAD.execute(() -> compile(forImages, () -> true));
   }
 
   /** Switches to the fast kernels now, compiled or not. */
@@ -66,13 +68,20 @@ public final class WarmUp {
   }
 
   /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
-  private static void compile(BooleanSupplier isWanted) {
+  private static void compile(boolean forImages, BooleanSupplier isWanted) {
     try {
+      Architecture tiny =
+          forImages
+              ? new Architecture("lenet5", 1, 12, 12, 10)
+              : new Architecture("tabular", 108, 1, 1, 10);
       int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MAX_STEPS;
-      for (KernelPolicy policy : List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)) {
+      for (KernelPolicy policy :
+          forImages
+              ? List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)
+              : List.of(KernelPolicy.DENSE)) {
         while (steps-- > 0
             && isWanted.getAsBoolean()
-            && 2 * nanos(Kernels.best(), policy) > nanos(PLAIN, policy)) {
+            && 2 * nanos(tiny, Kernels.best(), policy) > nanos(tiny, PLAIN, policy)) {
           LockSupport.parkNanos(PAUSE.toNanos());
         }
       }
@@ -82,8 +91,7 @@ public final class WarmUp {
     }
   }
 
-  private static long nanos(Kernels kernels, KernelPolicy policy) {
-    Architecture tiny = new Architecture("lenet5", 1, 12, 12, 10);
+  private static long nanos(Architecture tiny, Kernels kernels, KernelPolicy policy) {
     float[] values = InitialParameters.of(tiny, 0); // also serve as images and gradients
     Network network = Network.on(kernels, tiny.stack(), BATCH, policy, true);
     network.load(values, Mask.full(tiny.layout()));

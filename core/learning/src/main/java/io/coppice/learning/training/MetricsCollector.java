@@ -21,9 +21,14 @@ interface MetricsCollector {
 
   /** A sheet for a network with so many outputs. */
   static MetricsCollector of(Dataset data, int outputs) {
+    return of(data, data.size(), outputs);
+  }
+
+  /** The same for so many samples that are drawn from the data. */
+  static MetricsCollector of(Dataset data, int samples, int outputs) {
     return data.target()
         .<MetricsCollector>map(Numbers::new)
-        .orElseGet(() -> new Classes(outputs, data.size()));
+        .orElseGet(() -> new Classes(outputs, samples));
   }
 
   /** Counts right and wrong answers. */

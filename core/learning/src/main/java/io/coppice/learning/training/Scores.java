@@ -5,6 +5,7 @@ import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import java.nio.IntBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -86,7 +87,7 @@ public final class Scores {
     if (chosen.length == 0) {
       return Double.NaN;
     }
-    MetricsCollector collector = MetricsCollector.of(samples.subset(chosen), network.classes());
+    MetricsCollector collector = MetricsCollector.of(samples, chosen.length, network.classes());
     for (int sample : chosen) {
       collector.add(outputs, sample * network.classes(), samples.targetValue(sample));
     }
@@ -130,12 +131,7 @@ public final class Scores {
     }
     Random random = new Random(0);
     double[] gains =
-        Stream.generate(
-                () ->
-                    random
-                        .ints(groups.length, 0, groups.length)
-                        .flatMap(g -> Arrays.stream(groups[g]))
-                        .toArray())
+        Stream.generate(() -> resample(groups, random))
             .limit(RESAMPLES)
             .mapToDouble(drawn -> of(outputs, drawn) - of(baseline, drawn))
             .filter(Double::isFinite)
@@ -149,6 +145,21 @@ public final class Scores {
     // Models that agree on all of n samples may still differ on 3 / n of all others.
     double unseen = found.low() == found.high() ? 3.0 / groups.length : 0;
     return Optional.of(new Interval(found.low() - unseen, found.high() + unseen));
+  }
+
+  /** The samples of as many groups, drawn with replacement. */
+  private static int[] resample(int[][] groups, Random random) {
+    int[][] drawn = new int[groups.length][];
+    int size = 0;
+    for (int g = 0; g < drawn.length; g++) {
+      drawn[g] = groups[random.nextInt(0, groups.length)];
+      size += drawn[g].length;
+    }
+    IntBuffer samples = IntBuffer.allocate(size);
+    for (int[] group : drawn) {
+      samples.put(group);
+    }
+    return samples.array();
   }
 
   private boolean lacksClass(int[][] groups) {

@@ -250,7 +250,9 @@ public final class ModelFold {
       submissions.put(
           ContentDigest.of(submission),
           new Reported(submission.getRound(), submission.getProbe(), submission.getProposedMask()));
-      advance();
+      if (!closed.isEmpty()) {
+        advance();
+      }
     }
   }
 
