@@ -121,6 +121,15 @@ public final class Comparison {
   }
 
   private void trainAll(Federation federation) throws InterruptedException {
+    Plan first = data.plan();
+    if (first.statistics().isPresent()) { // only noisy ones; others were computed ahead
+      List<Diagnostic> told = data.notes(first);
+      federation.collectStatistics(
+          data, data.share(first.definition()), "comparison", "--out", out);
+      data.notes(data.plan()).stream()
+          .filter(note -> note.isWarning() && !told.contains(note))
+          .forEach(out::println);
+    }
     say(
         "Watch the runs side by side in a browser: %s/#/compare?runs=%s",
         federation.page(),

@@ -3,7 +3,6 @@ package io.coppice.experiments.demo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
-import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
@@ -25,7 +24,6 @@ import io.coppice.planner.SettingsText;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.model.RunModels;
@@ -43,7 +41,6 @@ import java.io.PrintWriter;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.IntSummaryStatistics;
@@ -150,14 +147,10 @@ public record Demo(
             .map(RunDefinition::id)
             .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
-    Optional<TrainingRun> statistics = data.statistics();
-    if (existing.isEmpty() && statistics.isPresent()) {
-      count(statistics.get(), id, data, shares, federation);
-    }
     Plan plan = data.plan();
+    List<Diagnostic> told = plan.statistics().isPresent() ? data.notes(plan) : List.of();
+    federation.collectStatistics(data, shares, id, "--dir", out);
     if (plan.statistics().isPresent()) {
-      List<Diagnostic> told = data.notes(plan);
-      takeHistograms(log, data);
       plan = data.plan();
       data.notes(plan).stream().filter(note -> !told.contains(note)).forEach(this::tellAboutData);
       plan.explain(details);
@@ -255,41 +248,6 @@ public record Demo(
     } catch (UserError e) {
       say("These settings and data allow no run without noise: %s", e.getMessage());
       return Optional.empty();
-    }
-  }
-
-  /**
-   * Runs the statistics as a coalition does, so that the log proves the columns of the training.
-   */
-  private void count(
-      TrainingRun wanted,
-      String training,
-      LocalData data,
-      List<AgentData> shares,
-      Federation federation)
-      throws InterruptedException {
-    EventLog log = federation.log();
-    String id =
-        log.find(Optional.empty()).map(RunDefinition::id).orElse(Statistics.idBefore(training));
-
-    RunDefinition run =
-        federation.define(
-            TrainingRun.newBuilder(wanted).setRunId(id).setCreatedAt(Instant.now()).build(),
-            _ -> List.of(),
-            directory + " holds",
-            "--dir");
-    say("Collecting statistics from the agents ...");
-    try (RunView view = new RunView(log, run)) {
-      federation.train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
-    }
-  }
-
-  /** A log without them has a run with other settings, which defining it will say. */
-  private void takeHistograms(EventLog log, LocalData data) throws InterruptedException {
-    for (RunDefinition run : log.runs()) {
-      if (run.countsRawValues() && run.hasDifferentialPrivacy()) {
-        data.take(VerifiedStatistics.histograms(log, run));
-      }
     }
   }
 

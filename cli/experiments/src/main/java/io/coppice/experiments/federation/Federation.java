@@ -7,6 +7,7 @@ import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
+import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
@@ -26,6 +27,7 @@ import io.coppice.planner.SettingsText;
 import io.coppice.pruning.PruningService.TestData;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.SharedReader;
 import io.coppice.run.settings.Settings;
@@ -40,9 +42,11 @@ import io.coppice.schemas.UpdateRejected;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.Writer;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -141,6 +145,47 @@ public final class Federation implements AutoCloseable {
                 "%s run %s with %s: give the same options as then, or another %s.",
                 place, run.getRunId(), setting, option));
     return existing.get();
+  }
+
+  /**
+   * Runs the statistics that the data need, as a coalition does, so that the log proves the columns
+   * of the training. Noisy results go into the data's plans. Once a training has begun, they are
+   * only read.
+   *
+   * @param training the id of the run that follows
+   * @param option that names the directory of the log
+   * @throws UserError if the log has statistics with other settings, or they cannot continue
+   */
+  public void collectStatistics(
+      LocalData data, List<AgentData> shares, String training, String option, PrintWriter out)
+      throws InterruptedException {
+    Optional<TrainingRun> wanted = data.statistics();
+    if (wanted.isEmpty()) {
+      return;
+    }
+    Optional<RunDefinition> newest = log.find(Optional.empty());
+    if (newest.map(RunDefinition::countsRawValues).orElse(true)) {
+      String id = newest.map(RunDefinition::id).orElse(Statistics.idBefore(training));
+      RunDefinition run =
+          define(
+              TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build(),
+              _ -> List.of(),
+              directory + " holds",
+              option);
+      out.println("Collecting statistics from the agents ...");
+      out.flush();
+      try (RunView view = new RunView(log, run)) {
+        train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
+      }
+    }
+    // A log without histograms has a run with other settings, which defining it will say.
+    for (RunDefinition run : log.runs()) {
+      if (run.countsRawValues()
+          && run.hasDifferentialPrivacy()
+          && data.plan().statistics().isPresent()) {
+        data.take(VerifiedStatistics.histograms(log, run));
+      }
+    }
   }
 
   /** Starts the keepers with the first private run. They also serve those that follow. */
