@@ -84,7 +84,7 @@ public record Demo(
     LocalData data = new LocalData(dataOptions, given, purpose);
     List<AgentData> shares = prepare(data);
     Interruptible.run(
-        () -> train(data, shares),
+        () -> conclude(data, train(data, shares, true)),
         () -> say("%nStopped. The same command with --dir %s resumes the run.", directory));
   }
 
@@ -110,11 +110,29 @@ public record Demo(
   }
 
   /** The figures of a run, and those of its model on the test data. */
-  private record Outcome(ObjectNode json, Optional<MetricsSummary> verdict) {}
+  private record Outcome(
+      RunDefinition run,
+      ObjectNode json,
+      Optional<MetricsSummary> verdict,
+      Assessment assessment) {}
 
-  private Outcome train(LocalData data, List<AgentData> shares) throws InterruptedException {
+  /** Follows the end of the federation, so that two brokers never run at the same time. */
+  private void conclude(LocalData data, Outcome outcome) throws InterruptedException {
+    if (outcome.run().hasDifferentialPrivacy() && outcome.verdict().isPresent()) {
+      priceOfNoise(data, outcome.verdict().get())
+          .ifPresent(plain -> outcome.json().set("withoutNoise", plain));
+    }
+    report.ifPresent(file -> ReportFile.write(file, outcome.json()));
+    printCommands(outcome.run(), outcome.assessment());
+  }
+
+  /**
+   * @param isDetailed false if nobody sees more than the score
+   */
+  private Outcome train(LocalData data, List<AgentData> shares, boolean isDetailed)
+      throws InterruptedException {
     try (Federation federation = Federation.start(directory, port, data.test(), out)) {
-      return train(data, shares, federation);
+      return train(data, shares, isDetailed, federation);
     }
   }
 
@@ -137,7 +155,8 @@ public record Demo(
     }
   }
 
-  private Outcome train(LocalData data, List<AgentData> shares, Federation federation)
+  private Outcome train(
+      LocalData data, List<AgentData> shares, boolean isDetailed, Federation federation)
       throws InterruptedException {
     EventLog log = federation.log();
     Optional<RunDefinition> existing =
@@ -160,7 +179,9 @@ public record Demo(
         federation.define(run, plan.weights(run), directory + " holds", "--dir");
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
     SettingsText.summary(defined).forEach(out::println);
-    describePrivacy(defined, data, shares);
+    if (isDetailed) {
+      describePrivacy(defined, data, shares);
+    }
     details.printf(
         "Kafka at %s, schema registry at %s%n",
         log.cluster().bootstrapServers(), log.cluster().registryUrl());
@@ -177,19 +198,13 @@ public record Demo(
       if (defined.algorithm().solvesHead()) {
         keepPhotoModel(log, view, model, data.test());
       }
-      if (!data.trainBySite().isEmpty()) {
+      if (isDetailed && !data.trainBySite().isEmpty()) {
         say("%nEach site adapts the model to its data, and trains alone for comparison ...");
         SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
         sites.print(out);
         json.set("sites", sites.json());
       }
-      Optional<MetricsSummary> verdict = Summary.verdict(view);
-      if (defined.hasDifferentialPrivacy() && verdict.isPresent()) {
-        priceOfNoise(verdict.get()).ifPresent(plain -> json.set("withoutNoise", plain));
-      }
-      report.ifPresent(file -> ReportFile.write(file, json));
-      printCommands(defined, Assessment.of(view));
-      return new Outcome(json, verdict);
+      return new Outcome(defined, json, Summary.verdict(view), Assessment.of(view));
     }
   }
 
@@ -226,7 +241,8 @@ public record Demo(
   }
 
   /** Repeats the demo without noise, compares the two models, and returns that run's figures. */
-  private Optional<ObjectNode> priceOfNoise(MetricsSummary noisy) throws InterruptedException {
+  private Optional<ObjectNode> priceOfNoise(LocalData read, MetricsSummary noisy)
+      throws InterruptedException {
     say("%nTraining again without noise, for comparison ...");
     Demo plain =
         new Demo(
@@ -240,8 +256,8 @@ public record Demo(
             new PrintWriter(Writer.nullWriter()),
             _ -> {});
     try {
-      LocalData data = new LocalData(dataOptions, plain.given, purpose);
-      Outcome outcome = plain.train(data, plain.prepare(data));
+      LocalData data = read.withoutNoise(purpose);
+      Outcome outcome = plain.train(data, plain.prepare(data), report.isPresent());
       say("  with noise:     %s", noisy);
       outcome.verdict().ifPresent(verdict -> say("  without noise:  %s", verdict));
       return Optional.of(outcome.json());

@@ -86,7 +86,7 @@ public final class LocalData {
   private final Overrides given;
   private final Dataset train;
   private final Dataset test;
-  private final boolean isHeldOut;
+  private final Datasets.Parts parts;
   private final DeviceLink link;
 
   private final List<Diagnostic> notes;
@@ -112,6 +112,18 @@ public final class LocalData {
                 options.path(),
                 DataDefaults.label(given),
                 data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
+    anticipateStatistics();
+  }
+
+  /** The same data for the same settings without noise. No file is read again. */
+  public LocalData withoutNoise(Purpose purpose) {
+    LocalData plain = new LocalData(options, given.withoutNoise(), purpose, () -> parts);
+    plain.anticipateStatistics();
+    return plain;
+  }
+
+  /** Limits the facts to what an operator would know, and computes exact statistics ahead. */
+  private void anticipateStatistics() {
     Plan first = plan();
     if (first.statistics().isPresent() && given.hasDifferentialPrivacy()) {
       Dataset own = operatorRows();
@@ -283,10 +295,10 @@ public final class LocalData {
             .link()
             .map(speed -> UserError.reading("--link", () -> DeviceLink.limited(speed)))
             .orElse(DeviceLink.LOCAL);
-    Datasets.Parts parts = UserError.reading("--data", reader::get);
+    this.parts = UserError.reading("--data", reader::get);
     Dataset found = DataDefaults.shaped(parts.train(), given);
     Dataset all = parts.test();
-    this.isHeldOut = parts.isHeldOut();
+
     this.test =
         all.subset(
             IntStream.iterate(0, i -> i < all.size(), i -> i + options.testEvery()).toArray());
@@ -340,7 +352,9 @@ public final class LocalData {
     TrainingRun run = plan.definition();
     // A small held-out part differs by chance, which is no reason to doubt its units.
     Stream<Diagnostic> fitted =
-        isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).preprocess(test).notes().stream();
+        parts.isHeldOut()
+            ? Stream.empty()
+            : RunDefinition.of(run, 0).preprocess(test).notes().stream();
     return Notes.ordered(
         Stream.concat(
             Stream.concat(notes.stream(), plan.diagnostics().stream()),
