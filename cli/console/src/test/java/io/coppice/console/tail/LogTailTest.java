@@ -6,6 +6,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RecordSource;
+import io.coppice.run.log.SharedReader;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -107,6 +108,34 @@ class LogTailTest {
       assertThat(await(now, 1)).containsExactly(4);
       assertThat(await(all, 1)).containsExactly(4);
     }
+  }
+
+  @Test
+  void readsEachRecordOnceBeforeDuringAndAfterASharedReader() throws Exception {
+    try (KafkaProducer<String, byte[]> producer = newProducer();
+        LogReader one = new LogReader(embedded.config());
+        LogReader other = new LogReader(embedded.config())) {
+      send(producer, Topic.METRICS, 0, new byte[] {1});
+      try (SharedReader _ = new SharedReader(embedded.config())) {
+        for (LogReader reader : List.of(one, other)) {
+          reader.followFromStart(Topic.METRICS);
+          assertThat(next(reader)).containsExactly(1);
+        }
+        send(producer, Topic.METRICS, 0, new byte[] {2});
+        assertThat(next(one)).containsExactly(2).isSameAs(next(other));
+      }
+      send(producer, Topic.METRICS, 0, new byte[] {3});
+      assertThat(next(one)).containsExactly(3).isNotSameAs(next(other));
+    }
+  }
+
+  private static byte[] next(LogReader reader) {
+    List<Entry> read = List.of();
+    while (read.isEmpty()) {
+      read = reader.poll(POLL);
+    }
+    assertThat(read).hasSize(1);
+    return read.getFirst().value();
   }
 
   /** The contents of the next records. */

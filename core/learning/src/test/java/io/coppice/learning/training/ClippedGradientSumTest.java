@@ -14,6 +14,7 @@ import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.pruning.UnitMasks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,6 +90,30 @@ class ClippedGradientSumTest {
       }
       assertThat(longest).isBetween(0.8 * REACH, REACH);
       assertThat(length(rest)).isZero();
+    }
+  }
+
+  @Test
+  void aNetworkWithCutUnitsHasTheGradientsOfTheWholeOne() {
+    Architecture network = new Architecture("tabular", 3, 1, 1, 2);
+    Dataset data =
+        Dataset.ofFloats(new Dataset.Shape(3, 1, 1, 2), new float[][] {{1, -2, 3}}, new int[] {1});
+    Mask mask = UnitMasks.ofWidth(network.stack(), 16);
+    float[] model = InitialParameters.of(network, 1);
+    // Importance needs all units, so this trainer cuts none.
+    float[] step =
+        new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1)
+            .train(data, new int[1], 1, model, mask, 1, new float[model.length])
+            .activeDelta();
+    long[] expected = new long[step.length];
+    ClippedGradientSum.add(step, REACH, expected);
+
+    long[] found = sum(network, data, model, mask);
+
+    assertThat(found).hasSameSizeAs(expected);
+    assertThat(length(found)).isGreaterThan(0.5 * REACH);
+    for (int i = 0; i < found.length; i++) {
+      assertThat(found[i]).isBetween(expected[i] - 1, expected[i] + 1);
     }
   }
 

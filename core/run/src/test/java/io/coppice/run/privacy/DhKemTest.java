@@ -30,11 +30,13 @@ class DhKemTest {
   }
 
   @Test
-  void opensAnyBytesAsTheJdkDoes() throws Exception {
+  void opensAnyPointAsTheJdkDoes() throws Exception {
     Random random = new Random(1);
     byte[] bytes = new byte[DhKem.BYTES];
     Arrays.fill(bytes, (byte) -1); // beyond the field's prime
     for (int i = 0; i < 20; i++) {
+      bytes[DhKem.BYTES - 1] &= 0x7f; // RFC 7748 ignores the top bit, but the JDK does not
+
       assertThat(DhKem.decapsulate(keeper, bytes)).isEqualTo(openedByTheJdk(bytes));
       random.nextBytes(bytes);
     }
