@@ -36,6 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** After consent, from the bytes of an export to a partner's answer and sums. */
 class AgreedSchemaTest {
@@ -57,6 +58,7 @@ class AgreedSchemaTest {
           "\"",
           "\"open",
           "a;b",
+          "\"x\nR,1,1,f,ill\nS,2,2,f,ill\nT;1;1;f;ill\nU;2;2;f;ill\n\"",
           "a\tb|c",
           "\0",
           "\u00ff\u00fe",
@@ -196,6 +198,22 @@ class AgreedSchemaTest {
     assertThat(String.join("\n", said))
         .contains(
             "a.csv:2 has", "another encoding", "too many cells", "too few cells", "quotation mark");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"f", "\"two\nlines\""})
+  void quotationMarksNeitherAddNorSwallowRows(String atConsent) throws IOException {
+    List<String> lines = new ArrayList<>(table("patient", ","));
+    lines.add("Q,1,1," + atConsent + ",ill");
+    agree("a.csv", lines);
+    lines.add(1, "R,1,1,\"stray,ill");
+    lines.add(30, "S,1,1,\"a \"\"b\"\"\r\n\n" + "T,1,1,f,ill\n".repeat(5000) + "\",ill");
+
+    Dataset read = restartWith(lines).newest();
+    assertThat(read.records()).hasDimensions(62, 1);
+    assertThat(said)
+        .anyMatch(
+            line -> line.contains("1 of 63 rows") && line.contains("a.csv:2 has a quotation mark"));
   }
 
   @Test

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * @param headerAt lines above the header; -1 without one
  * @param dataAt lines above the first row
  * @param units one for each title
- * @param quirks that the file had. Any other one makes a row broken
+ * @param quirks that the file had. Any other one is reported
  */
 record FileFormat(
     String encoding,
@@ -36,7 +36,7 @@ record FileFormat(
 
   /** Something that is normal in some text files, and a sign of damage in others. */
   enum Quirk {
-    LINE_BREAK("a quotation mark that its line does not close"),
+    LINE_BREAK("a cell of several lines"),
     UNDECODABLE("another encoding"),
     SHORT("too few cells");
 
@@ -81,13 +81,9 @@ record FileFormat(
                 && Charset.forName(options.encoding().orElse(encoding)).name().equals(encoding)));
   }
 
-  /**
-   * The lines of a text file. A stray quotation mark cannot swallow the rows below it, unless cells
-   * may span lines.
-   */
+  /** The records of a text file. */
   Lines lines(Path file) {
-    return new TextFile(file, Charset.forName(encoding), false)
-        .lines(separator.charAt(0), quirks.contains(Quirk.LINE_BREAK));
+    return new TextFile(file, Charset.forName(encoding), false).lines(separator.charAt(0), true);
   }
 
   /**
@@ -110,11 +106,17 @@ record FileFormat(
         boolean isNoData = at < dataAt || line.cells().equals(head.cells());
         Optional<String> fault =
             isNoData || line.width() == 0 ? Optional.empty() : fault(line, header.size());
-        fault.ifPresent(
-            why ->
-                table
-                    .brokenRows()
-                    .add(source.file().getFileName() + ":" + line.number() + " has " + why));
+        String place = source.file().getFileName() + ":" + line.number();
+        if (fault.isPresent()) {
+          table.brokenRows().add(place + " has " + fault.get());
+        } else if (newQuirks(line, 0).anyMatch(Quirk.LINE_BREAK::equals)) {
+          table
+              .notes()
+              .warnItem(
+                  "multi-line-cells",
+                  "Quotation marks join several lines into one row, so check that they are meant: %s.",
+                  place);
+        }
         if (isNoData || fault.isPresent()) {
           noRows.add(line.number());
         }
@@ -129,11 +131,18 @@ record FileFormat(
   }
 
   private Optional<String> fault(Line line, int width) {
+    if (line.cells().equals(TextFile.UNCLOSED)) {
+      return Optional.of("a quotation mark that is not closed");
+    }
     return line.width() > width
         ? Optional.of("too many cells")
-        : Quirk.of(line, width).stream()
-            .filter(quirk -> hasText() && !quirks.contains(quirk))
+        : newQuirks(line, width)
+            .filter(quirk -> quirk != Quirk.LINE_BREAK)
             .map(quirk -> quirk.text)
             .findFirst();
+  }
+
+  private Stream<Quirk> newQuirks(Line line, int width) {
+    return Quirk.of(line, width).stream().filter(quirk -> hasText() && !quirks.contains(quirk));
   }
 }

@@ -74,13 +74,9 @@ record TableLayout(
     boolean isRegular() {
       long torn =
           lines.stream()
-              .filter(line -> line.cells().stream().anyMatch(Sample::hasSingleQuote))
+              .filter(line -> line.cells().stream().anyMatch(CsvRecords::hasOddQuotes))
               .count();
       return width > 1 && share >= REGULAR && torn <= (1 - REGULAR) * lines.size();
-    }
-
-    private static boolean hasSingleQuote(String cell) {
-      return cell.indexOf('"') >= 0 && cell.chars().filter(c -> c == '"').count() % 2 == 1;
     }
 
     static Sample of(Lines source) throws IOException {

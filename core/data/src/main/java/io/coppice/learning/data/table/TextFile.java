@@ -9,7 +9,6 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
-import java.io.LineNumberReader;
 import java.io.Reader;
 import java.io.Writer;
 import java.nio.charset.CharacterCodingException;
@@ -28,6 +27,8 @@ import java.util.stream.Stream;
 record TextFile(Path path, Charset charset, boolean isGuessed) {
 
   static final char BLANK = ' ';
+
+  static final List<String> UNCLOSED = List.of("\"\n");
 
   private static final Charset WINDOWS = Charset.forName("windows-1252");
 
@@ -114,14 +115,14 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
 
   /** Its lines, cut by a separator; a blank means any number of them. Empty lines are left out. */
   Lines lines(char separator) {
-    return lines(separator, true);
+    return lines(separator, false);
   }
 
   /**
-   * @param spansLines false to parse each line alone. A cell whose quotation mark stays open then
-   *     ends with a line break
+   * @param isStrict whether to read {@link CsvRecords}; one with an open quotation mark has the
+   *     cells {@link #UNCLOSED}
    */
-  Lines lines(char separator, boolean spansLines) {
+  Lines lines(char separator, boolean isStrict) {
     var parser =
         CsvReader.builder()
             .fieldSeparator(separator)
@@ -148,27 +149,24 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
       public Stream<Line> read() throws IOException {
         Reader text = separator == BLANK ? new SingleBlanks(text()) : text();
         Stream<Line> lines =
-            spansLines
-                ? parser.ofCsvRecord(text).stream()
-                    .map(record -> new Line(record.getStartingLineNumber(), record.getFields()))
-                : eachAlone(new LineNumberReader(text));
+            isStrict
+                ? CsvRecords.of(new BufferedReader(text).lines(), separator)
+                    .map(record -> new Line(record.line(), cells(record.content())))
+                : parser.ofCsvRecord(text).stream()
+                    .map(record -> new Line(record.getStartingLineNumber(), record.getFields()));
         return lines.onClose(() -> Lines.close(text));
       }
 
-      private Stream<Line> eachAlone(LineNumberReader text) {
-        return text.lines()
-            .filter(line -> !line.isEmpty())
-            .map(line -> new Line(text.getLineNumber(), cells(line)));
-      }
-
-      private List<String> cells(String line) {
+      private List<String> cells(String record) {
         try {
-          return parser.ofCsvRecord(line + "\n").stream()
-              .map(CsvRecord::getFields)
-              .findFirst()
-              .orElse(List.of());
+          List<String> cells =
+              parser.ofCsvRecord(record + "\n").stream()
+                  .map(CsvRecord::getFields)
+                  .findFirst()
+                  .orElse(List.of(""));
+          return !record.contains("\n") && cells.getLast().endsWith("\n") ? UNCLOSED : cells;
         } catch (CsvParseException e) {
-          return List.of("\"\n");
+          return UNCLOSED;
         }
       }
     };
