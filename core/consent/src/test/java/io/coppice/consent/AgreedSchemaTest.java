@@ -150,11 +150,12 @@ class AgreedSchemaTest {
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
-      value = {"patient|,", "patient|;", "id|,"})
+      value = {"patient|,|P", "patient|;|P", "patient|,|", "id|,|P"})
   @Tag("slow")
-  void oneMorePersonChangesEachSumByAtMostItsSensitivity(String person, String separator)
-      throws IOException {
-    List<String> lines = table(person, separator);
+  void oneMorePersonChangesEachSumByAtMostItsSensitivity(
+      String person, String separator, String named) throws IOException {
+    List<String> lines =
+        named == null ? withoutNames(table(person, separator)) : table(person, separator);
     LocalDataSource without = agree("a.csv", lines);
     RunDefinition run = run(without, spec);
     List<Feature> columns = new ArrayList<>(spec.columns());
@@ -168,7 +169,7 @@ class AgreedSchemaTest {
     for (int seed = 0; seed < 100; seed++) {
       Random random = new Random(SplitMix64.seed(seed));
       List<String> cells =
-          new ArrayList<>(List.of(lines.get(1).replace("P0", "Q").split(separator)));
+          new ArrayList<>(List.of(lines.get(1).replaceFirst("^(P0)?", "Q").split(separator)));
       random
           .ints(1 + random.nextInt(2), 1, cells.size())
           .forEach(c -> cells.set(c, ODD.get(random.nextInt(ODD.size()))));
@@ -214,6 +215,34 @@ class AgreedSchemaTest {
     assertThat(said)
         .anyMatch(
             line -> line.contains("1 of 63 rows") && line.contains("a.csv:2 has a quotation mark"));
+  }
+
+  private static List<String> withoutNames(List<String> lines) {
+    return lines.stream().map(line -> line.replaceFirst("^P\\d+", "")).toList();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "patient, 7, '', 61",
+    "MRN, A7, 'ignore: [MRN]', 61",
+    "cow_id, 7, '', 61",
+    "patient, 7, 'schema: {patient: person}', 61",
+    "patient, 7, 'schema: {patient: category}', 61",
+    "patient, 7, 'keep: [patient]', 69",
+    "donor, yes, '', 69",
+    "ward_id, 7, '', 69",
+    "discharge_type_id, 7, '', 69"
+  })
+  void anIdentifierThatWasEmptyAtConsentGroupsRows(
+      String title, String name, String yaml, int records) throws IOException {
+
+    List<String> lines = new ArrayList<>(withoutNames(table(title, ",")));
+    agree("a.csv", lines);
+    clinic.options(yaml);
+    restartWith(lines);
+    IntStream.range(0, 9).forEach(i -> lines.add(name + "," + i + ",1,f,ill"));
+    restartWith(lines);
+    assertThat(restartWith(lines).newest().records()).hasNumberOfRows(records);
   }
 
   @Test

@@ -237,20 +237,17 @@ public final class Dataset {
 
   /** What counts as one of the {@link #records}, in a sentence. */
   public String aboutRecords() {
-    return people
-        .column()
-        .map(
-            name ->
-                format(
-                    "All samples with the same %s count as one record; there are %,d.",
-                    name, records().length))
-        .orElse(
-            people.hasCrops()
-                ? format(
-                    "All crops of one photo or track count as one record; there are %,d.",
-                    records().length)
-                : "Each sample counts as one record, so a person with several is protected less. If a"
-                    + " column identifies people, add 'together: COLUMN' to data.yaml.");
+    int records = records().length;
+    if (people.column().isEmpty() && !people.hasCrops() && records == size()) {
+      return "Each sample counts as one record, so a person with several is protected less. If a"
+          + " column identifies people, add 'together: COLUMN' to data.yaml.";
+    }
+    return format(
+        "All %s count as one record; there are %,d.",
+        people.column().isEmpty() && people.hasCrops()
+            ? "crops of one photo or track"
+            : "samples with the same " + people.column().orElse("identifier"),
+        records);
   }
 
   /** The samples in groups that must stay together when the data is divided. */

@@ -114,17 +114,13 @@ public record AgreedSchema(
           table.file(), "%,d rows are broken; %s".formatted(broken.size(), broken.getFirst()));
     }
     for (Column column : table.columns().stream().map(Column::original).toList()) {
-      if (ColumnRole.surelyNamesPeople(column)
-          && !table.options().mentions(column.title())
-          && column
-              .agreed()
-              .filter(guess -> guess.role == ColumnRole.VALUES && !guess.mostlyFilled)
-              .isPresent()) {
+      if (column.different() < column.filled()
+          && NamedPeople.isLateIdentifier(column, table.options())) {
         table
             .notes()
             .warnItem(
                 "late-identifier",
-                "%s was nearly empty when you agreed, so it counts as a feature. If it identifies people, add 'together: COLUMN' to data.yaml.",
+                "These columns were nearly empty when you agreed, and seem to identify people: %s. Confirm that with 'together: COLUMN' in data.yaml, or write 'keep: [COLUMN]'.",
                 column.title());
       }
       long numbers = column.range().getCount();

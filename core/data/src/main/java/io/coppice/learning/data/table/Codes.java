@@ -32,10 +32,12 @@ final class Codes {
     if (column.different() <= 2 || ColumnRole.namesSeries(column.title())) {
       return false;
     }
-    boolean isSystem = SYSTEM.matcher(title).matches();
-    if (isSystem || CODED.matcher(title).matches()) {
+    if (areNamedBy(title)) {
       return areShort(column)
-          && (isSystem || column.areWhole() || letters(column) > 0 || haveFavourites(column));
+          && (SYSTEM.matcher(title).matches()
+              || column.areWhole()
+              || letters(column) > 0
+              || haveFavourites(column));
     }
     // Pseudonyms look alike. Taking them for codes would cost privacy, so this needs more evidence.
     boolean isMixed = 2 * column.range().getCount() > column.filled();
@@ -45,6 +47,10 @@ final class Codes {
                 && column.count(LETTERED.asMatchPredicate()) >= RareValueSuppression.MIN_COUNTED))
         && areShort(column)
         && haveFavourites(column);
+  }
+
+  static boolean areNamedBy(String title) {
+    return SYSTEM.matcher(title).matches() || CODED.matcher(title).matches();
   }
 
   private static boolean areShort(Column column) {

@@ -185,6 +185,19 @@ enum ColumnRole {
     return title(column).matches(PERSON);
   }
 
+  /** Whether a title such as "cow_id" or "case no" names neither places nor codes. */
+  static boolean isKey(String column) {
+    String title = title(column);
+    return title.matches(ID + "|.+ (nr|no|nbr|number|key)")
+        && !title.matches(PLACE)
+        && !Codes.areNamedBy(title);
+  }
+
+  /** Whether a cell says yes or no in letters. */
+  static boolean isAnswer(String cell) {
+    return cell.matches(FLAG) && Character.isLetter(cell.charAt(0));
+  }
+
   static boolean isId(String column) {
     return title(column).matches(ID);
   }

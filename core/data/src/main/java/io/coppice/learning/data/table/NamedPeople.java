@@ -7,6 +7,7 @@ import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.SampleGroups;
 import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.Images;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -15,6 +16,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntToLongFunction;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -39,6 +41,9 @@ public final class NamedPeople extends SampleGroups {
   private final List<Column> names;
 
   private final Optional<Column> person;
+
+  /** Columns such as "patient" that were still empty when the owner agreed. */
+  private final List<Column> lateNames = new ArrayList<>();
 
   /**
    * The rows of each value, in identifiers that were unique when the owner agreed. A value that
@@ -68,6 +73,35 @@ public final class NamedPeople extends SampleGroups {
         laterRepeats.put(column, column.counts());
       }
     }
+    for (Column column : table.map(Table::allColumns).orElse(List.of())) {
+      if (isLateIdentifier(column, table.orElseThrow().options())) {
+        if (ColumnRole.isPerson(column.title())) {
+          lateNames.add(column.original());
+        } else {
+          laterRepeats.put(column.original(), column.original().counts());
+        }
+      }
+    }
+  }
+
+  /**
+   * Whether a column had too few values at consent to show that it names people. Its title decides,
+   * so that no row changes how others are grouped.
+   */
+  static boolean isLateIdentifier(Column column, TableOptions options) {
+    String title = column.title();
+    return column
+            .agreed()
+            .filter(
+                guess ->
+                    !guess.mostlyFilled() && guess.unique() && guess.role() != ColumnRole.PEOPLE)
+            .isPresent()
+        && options.together().isEmpty()
+        && !options.keep().contains(title)
+        && !options.label().equals(Optional.of(title))
+        && (ColumnRole.isPerson(title)
+            || (ColumnRole.isKey(title)
+                && column.declared().filter(ColumnSchema::isComplete).isEmpty()));
   }
 
   /** For images whose paths may name people. */
@@ -155,15 +189,24 @@ public final class NamedPeople extends SampleGroups {
   }
 
   private Optional<Column> namedBy(int sample) {
-    return person
+    int row = rows[sample];
+    Predicate<Column> hasName = column -> !isMissing(column.text(row));
+    Optional<Column> agreed = person.filter(hasName);
+    return agreed
+        .filter(column -> column.role() != ColumnRole.THINGS)
+        .or(
+            () ->
+                lateNames.stream()
+                    .filter(hasName)
+                    .filter(column -> !ColumnRole.isAnswer(column.text(row)))
+                    .findFirst())
+        .or(() -> agreed)
         .or(
             () ->
                 laterRepeats.keySet().stream()
-                    .filter(
-                        column ->
-                            laterRepeats.get(column).getOrDefault(column.text(rows[sample]), 0) > 1)
-                    .findFirst())
-        .filter(column -> !isMissing(column.text(rows[sample])));
+                    .filter(hasName)
+                    .filter(column -> laterRepeats.get(column).get(column.text(row)) > 1)
+                    .findFirst());
   }
 
   @Override
