@@ -71,8 +71,17 @@ final class PreprocessingText {
             .map(target -> countsExactly() ? "numbers" : numbers(target.mean(), target.deviation()))
             .orElse(words("classes", spec.classes()));
     add(
-        one -> List.of(one.data().label(), one.data().classes(), one.data().target()),
-        "label" + spec.label().map(name -> " " + name).orElse("") + ": " + values);
+        one ->
+            List.of(
+                one.data().label(),
+                one.data().classes(),
+                one.data().target(),
+                one.data().labelGaps()),
+        "label"
+            + spec.label().map(name -> " " + name).orElse("")
+            + ": "
+            + values
+            + gaps(spec.labelGaps()));
   }
 
   private void addSamples() {
@@ -118,19 +127,20 @@ final class PreprocessingText {
 
   private String encoding(Feature column) {
     return switch (column) {
-      case Feature.Number number when countsExactly() -> "numbers" + gaps(number);
+      case Feature.Number number when countsExactly() -> "numbers" + gaps(number.gaps());
       case Feature.Number number ->
           numbers(number.mean(), number.deviation())
-              + gaps(number)
+              + gaps(number.gaps())
               + (number.fill().isPresent() ? ", missing values as " + number.filling() : "")
               + number.ramps().map(PreprocessingText::ramps).orElse("");
       case Feature.Category category ->
-          countsExactly() ? "categories and numbers" : words("categories", category.values());
+          (countsExactly() ? "categories and numbers" : words("categories", category.values()))
+              + gaps(category.gaps());
     };
   }
 
-  private static String gaps(Feature.Number number) {
-    return number.gaps().isEmpty() ? "" : ", missing if one of " + number.gaps();
+  private static String gaps(List<?> codes) {
+    return codes.isEmpty() ? "" : ", missing if one of " + codes;
   }
 
   private static String ramps(PiecewiseLinearEncoding ramps) {

@@ -429,7 +429,8 @@ class OverridesTest {
                 List.of(),
                 0.05,
                 Optional.empty(),
-                Optional.empty()));
+                Optional.empty(),
+                null));
     assertThat(SettingsText.description(run).get("data"))
         .startsWith("predicts 'finding', classes no, yes, often");
   }

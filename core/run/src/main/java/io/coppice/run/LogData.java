@@ -58,7 +58,8 @@ public final class LogData {
         data.getLeftOut(),
         Optional.of(images).filter(format -> !format.equals(ImageFormat.USUAL)),
         Optional.ofNullable(data.getTargetMean())
-            .map(mean -> new Target(mean, data.getTargetDeviation(), data.getTargetUnit())));
+            .map(mean -> new Target(mean, data.getTargetDeviation(), data.getTargetUnit())),
+        data.getLabelGaps());
   }
 
   /** A column of a definition. */
@@ -84,7 +85,8 @@ public final class LogData {
               column.getGaps(),
               column.getDeclared());
       case CATEGORY ->
-          new Feature.Category(column.getName(), column.getValues(), column.getDeclared());
+          new Feature.Category(
+              column.getName(), column.getValues(), column.getGapWords(), column.getDeclared());
     };
   }
 
@@ -93,6 +95,7 @@ public final class LogData {
     ImageFormat images = spec.pictures().orElse(ImageFormat.USUAL);
     return DataDefinition.newBuilder()
         .setLabel(spec.label().orElse(""))
+        .setLabelGaps(spec.labelGaps())
         .setClasses(spec.classes())
         .setFeatures(List.of())
         .setShares(spec.shares())
@@ -136,6 +139,7 @@ public final class LogData {
       case Feature.Category category ->
           log.setKind(ColumnKind.CATEGORY)
               .setValues(category.values())
+              .setGapWords(category.gaps())
               .setDeclared(category.declared())
               .build();
     };

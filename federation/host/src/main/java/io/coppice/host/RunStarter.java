@@ -347,8 +347,8 @@ public final class RunStarter {
 
   /** Also checks that any test data fit the schema. */
   private Facts.Data read(SchemaFile schema, List<Diagnostic> notes) {
-    DataSpec spec = schema.proposal().spec();
-    notes.addAll(schema.proposal().notes());
+    DataSpec spec = schema.spec();
+
     options
         .data()
         .ifPresent(

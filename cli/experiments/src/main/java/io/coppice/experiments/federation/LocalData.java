@@ -179,7 +179,7 @@ public final class LocalData {
 
   /** Plans from a schema alone, like an operator without rows. */
   public void startFrom(SchemaFile schema) {
-    facts = facts.with(new Facts.Data(schema.table(), schema.proposal().spec()));
+    facts = facts.with(new Facts.Data(schema.table(), schema.spec()));
     sums =
         RunPlanner.plan(given, facts)
             .statistics()

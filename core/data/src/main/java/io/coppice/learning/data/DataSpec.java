@@ -46,6 +46,7 @@ import java.util.stream.IntStream;
  *     null: the usual one
  * @param pictures their size, colours and proportions; empty for the usual ones
  * @param target the number to predict; empty for a class
+ * @param labelGaps cells of the label that mean a missing value; their rows are skipped
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record DataSpec(
@@ -58,7 +59,8 @@ public record DataSpec(
     List<Double> deviations,
     @JsonProperty("left-out") @JsonAlias("leftOut") Double leftOut,
     @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
-    Optional<Target> target) {
+    Optional<Target> target,
+    @JsonProperty("label-gaps") List<String> labelGaps) {
 
   /** Usual limit for the share of unusable samples. */
   public static final double USUAL_LEFT_OUT = 0.05;
@@ -80,6 +82,7 @@ public record DataSpec(
    */
   public DataSpec {
     classes = copy(classes);
+    labelGaps = copy(labelGaps);
     shares = copy(shares);
     columns = copy(columns);
     ignored = copy(ignored);
@@ -152,13 +155,13 @@ public record DataSpec(
   /** For a table, still without classes or a number to predict. */
   public static DataSpec ofColumns(
       Optional<String> label, List<Feature> columns, List<String> ignored) {
-    return new DataSpec(label, null, null, columns, ignored, null, null, null, null, null);
+    return new DataSpec(label, null, null, columns, ignored, null, null, null, null, null, null);
   }
 
   /** For a table. */
   public static DataSpec ofTable(
       Optional<String> label, List<String> classes, List<Feature> columns) {
-    return new DataSpec(label, classes, null, columns, null, null, null, null, null, null);
+    return new DataSpec(label, classes, null, columns, null, null, null, null, null, null, null);
   }
 
   /**
@@ -228,7 +231,7 @@ public record DataSpec(
   public DataSpec unscaled() {
     List<Feature> raw = columns.stream().map(Feature::unscaled).toList();
     return new DataSpec(
-        label, classes, shares, raw, ignored, null, null, leftOut, pictures, target);
+        label, classes, shares, raw, ignored, null, null, leftOut, pictures, target, labelGaps);
   }
 
   /** The same with one input for each column of numbers. */
@@ -258,10 +261,36 @@ public record DataSpec(
     return withColumns(changed);
   }
 
+  /** The same with other codes for a missing label. */
+  public DataSpec withLabelGaps(List<String> codes) {
+    return new DataSpec(
+        label,
+        classes,
+        shares,
+        columns,
+        ignored,
+        means,
+        deviations,
+        leftOut,
+        pictures,
+        target,
+        codes);
+  }
+
   /** The same with other columns. */
   public DataSpec withColumns(List<Feature> other) {
     return new DataSpec(
-        label, classes, shares, other, ignored, means, deviations, leftOut, pictures, target);
+        label,
+        classes,
+        shares,
+        other,
+        ignored,
+        means,
+        deviations,
+        leftOut,
+        pictures,
+        target,
+        labelGaps);
   }
 
   /** The same for images or arrays that are scaled like this. */
@@ -276,13 +305,24 @@ public record DataSpec(
         scaling.deviations(),
         leftOut,
         pictures,
-        target);
+        target,
+        labelGaps);
   }
 
   /** The same with other classes, and the share of each. */
   public DataSpec with(List<String> names, List<Double> known) {
     return new DataSpec(
-        label, names, known, columns, ignored, means, deviations, leftOut, pictures, target);
+        label,
+        names,
+        known,
+        columns,
+        ignored,
+        means,
+        deviations,
+        leftOut,
+        pictures,
+        target,
+        labelGaps);
   }
 
   /** The same, but with a number to predict instead of classes. */
@@ -297,7 +337,8 @@ public record DataSpec(
         deviations,
         leftOut,
         pictures,
-        Optional.of(number));
+        Optional.of(number),
+        labelGaps);
   }
 
   /** The same for images in this format. */
@@ -312,7 +353,8 @@ public record DataSpec(
         deviations,
         leftOut,
         Optional.of(format),
-        target);
+        target,
+        labelGaps);
   }
 
   /** Whether the classes are numbers from 0, which need no names. */

@@ -518,9 +518,7 @@ public final class Dataset {
 
   /** Rare classes do not count: a refusal would tell that somebody has one. */
   private void checkClasses(DataSpec spec) {
-    Dataset own =
-        with(samples, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
-            .labelled();
+    Dataset own = with(samples, labelledBy(spec).labels.numberedAs(spec.classes())).labelled();
     Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
     own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT, samples);
   }
@@ -556,7 +554,7 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing
    */
   public Dataset preprocessToPredict(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    Dataset all = shaped(input, spec.imageFit()).labelledBy(spec.label(), spec.target());
+    Dataset all = shaped(input, spec.imageFit()).labelledBy(spec);
     return all.with(all.samples, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
   }
 
@@ -567,7 +565,7 @@ public final class Dataset {
    */
   public Dataset preprocess(DataSpec spec) {
 
-    Dataset all = labelledBy(spec.label(), spec.target());
+    Dataset all = labelledBy(spec);
     return all.labelled()
         .counting(all, ", because they have no label.")
         .prepare(spec)
@@ -584,6 +582,11 @@ public final class Dataset {
             all.size(),
             reason);
     return size() == all.size() ? this : noting(List.of(note));
+  }
+
+  private Dataset labelledBy(DataSpec spec) {
+    Dataset all = labelledBy(spec.label(), spec.target());
+    return all.with(all.samples, all.labels.without(samples.hasLabelGap(spec)));
   }
 
   /** The same samples with the label of a run, or of the training data. */

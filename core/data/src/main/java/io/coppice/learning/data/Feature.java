@@ -13,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.function.Predicate;
 
 /** A column that a network gets, and how its cells become inputs. The same for all agents. */
 @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
@@ -227,12 +228,14 @@ public sealed interface Feature {
    * A column of words: one input of 0 or 1 for each value, and one more for missing values and all
    * other words.
    *
+   * @param gaps words that mean a missing value, unless they are among the values
    * @param declared whether statistics must keep it a category, even if its words are many, or look
    *     like numbers
    */
   record Category(
       String name,
       List<String> values,
+      List<String> gaps,
       @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared)
       implements Feature {
 
@@ -240,6 +243,7 @@ public sealed interface Feature {
      * @throws IllegalArgumentException if there is no value, or one occurs twice
      */
     public Category {
+      gaps = gaps == null ? List.of() : List.copyOf(gaps);
       values = values == null ? List.of() : List.copyOf(values);
       checkArgument(
           !values.isEmpty() && new HashSet<>(values).size() >= values.size(),
@@ -248,7 +252,14 @@ public sealed interface Feature {
     }
 
     public Category(String name, List<String> values) {
-      this(name, values, false);
+      this(name, values, List.of(), false);
+    }
+
+    /** Tests whether a word is neither one of the values, nor a missing value. */
+    public Predicate<String> unknownWords() {
+      Vocabulary known = new Vocabulary(values);
+      MissingValues missing = MissingValues.with(gaps);
+      return word -> !known.contains(word) && !missing.contain(word);
     }
 
     @Override

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -163,6 +164,13 @@ public record Labels(
       marked.set(sample);
     }
     return new Labels(kept, classes, wanted, weights, target, problem, marked);
+  }
+
+  /** The same labels, except that some samples have none. */
+  Labels without(IntPredicate isMissing) {
+    int[] kept =
+        IntStream.range(0, ids.length).map(i -> isMissing.test(i) ? NONE : ids[i]).toArray();
+    return new Labels(kept, classes, wanted, weights, target, problem, withheld);
   }
 
   /** The names in their usual order: numbers by value, words by alphabet. */

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 
 /**
  * The values of a data set in memory. Each kind of source answers for itself; the defaults suit
@@ -69,6 +70,11 @@ public interface Samples {
    */
   default Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
     return Optional.empty();
+  }
+
+  /** Tests whether the label of a sample is one of a run's codes for a missing value. */
+  default IntPredicate hasLabelGap(DataSpec spec) {
+    return _ -> false;
   }
 
   /**

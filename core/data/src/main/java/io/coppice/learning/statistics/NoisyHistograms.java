@@ -146,7 +146,8 @@ public final class NoisyHistograms {
     List<Feature> finer = new ArrayList<>(proposed.columns());
     for (int c = 0; c < finer.size(); c++) {
       if (finer.get(c) instanceof Feature.Category category && table.size() > 0) {
-        finer.set(c, new Feature.Category(category.name(), category.values()));
+        finer.set(
+            c, new Feature.Category(category.name(), category.values(), category.gaps(), false));
       } else if (finer.get(c) instanceof Feature.Number number && number.declared()) {
         finer.set(
             c,

@@ -4,6 +4,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Target;
@@ -55,14 +56,18 @@ public record StatisticsQuery(DataSpec spec) {
           proposed.columns().stream().filter(c -> c.name().equals(name)).findAny();
       if (used.orElse(null) instanceof Feature.Number number) {
         columns.add(new Feature.Number(name, 0, 1, OptionalDouble.empty()).withGaps(number.gaps()));
-      } else if (used.orElse(null) instanceof Feature.Category category && category.declared()) {
-        columns.add(table.size() == 0 ? category : new Feature.Category(name, ANY, true));
-      } else if (used.isPresent() || mayHelpElsewhere(table, name)) {
+      } else if (used.orElse(null) instanceof Feature.Category category) {
+        columns.add(
+            table.size() == 0
+                ? category
+                : new Feature.Category(name, ANY, category.gaps(), category.declared()));
+      } else if (mayHelpElsewhere(table, name)) {
         columns.add(new Feature.Category(name, ANY));
         ignored.remove(name);
       }
     }
-    DataSpec asked = DataSpec.ofColumns(proposed.label(), columns, ignored);
+    DataSpec asked =
+        DataSpec.ofColumns(proposed.label(), columns, ignored).withLabelGaps(proposed.labelGaps());
     return new StatisticsQuery(
         proposed.target().isPresent()
             ? asked.predicting(new Target(0, 1, ""))
@@ -89,12 +94,25 @@ public record StatisticsQuery(DataSpec spec) {
         .findFirst();
   }
 
-  /** Gaps leave out whole groups, so they single out nobody. */
+  /** Gaps turn whole groups into missing values, so they single out nobody. */
   private List<ValueGroup> withoutGaps(int column, List<ValueGroup> groups) {
-    return column < spec.columns().size()
-            && spec.columns().get(column) instanceof Feature.Number number
-        ? groups.stream().filter(group -> !Float.isNaN(number.value(group.number()))).toList()
-        : groups;
+    MissingValues gaps =
+        MissingValues.with(
+            column == spec.columns().size()
+                ? spec.labelGaps()
+                : switch (spec.columns().get(column)) {
+                  case Feature.Number number ->
+                      number.gaps().stream().map(String::valueOf).toList();
+                  case Feature.Category category -> category.gaps();
+                });
+    return groups.stream()
+        .map(
+            group ->
+                gaps.numbers().contains(group.number())
+                        || group.word().filter(gaps::contain).isPresent()
+                    ? new ValueGroup(Float.NaN, Optional.of(""), group.rows())
+                    : group)
+        .toList();
   }
 
   /** The number of columns, including the label, which comes last. */
@@ -146,7 +164,9 @@ public record StatisticsQuery(DataSpec spec) {
     groups.forEach(column -> answer.put(column.isEmpty() ? rows : 0));
     IntStream.range(0, columns())
         .filter(this::hasWords)
-        .forEach(c -> answer.put(sketch(c, ownWords(groups.get(c), rows), rows, totals)));
+        .forEach(
+            c ->
+                answer.put(sketch(c, ownWords(withoutGaps(c, groups.get(c)), rows), rows, totals)));
     return answer.array();
   }
 

@@ -99,7 +99,8 @@ public record TableStatistics(
         "Categories that are rare at their agent were merged into 'other': %s.",
         DataSpec.listed(others));
     List<Feature> features = useful.stream().map(column -> feature(column, useful.size())).toList();
-    DataSpec spec = DataSpec.ofColumns(asked.label(), features, ignored);
+    DataSpec spec =
+        DataSpec.ofColumns(asked.label(), features, ignored).withLabelGaps(asked.labelGaps());
     DataSpec labelled =
         switch (label) {
           case Distribution.Numbers numbers ->
@@ -148,21 +149,19 @@ public record TableStatistics(
         counted.stream(), listed.stream().filter(Predicate.not(new Vocabulary(counted)::contains)));
   }
 
-  private List<Double> gaps(String name) {
-    return asked.columns().stream()
-        .flatMap(
-            column ->
-                column instanceof Feature.Number number && number.name().equals(name)
-                    ? number.gaps().stream()
-                    : Stream.<Double>empty())
-        .toList();
-  }
-
   private Feature feature(Distribution column, int columns) {
+    Feature question =
+        asked.columns().stream()
+            .filter(one -> one.name().equals(column.name()))
+            .findFirst()
+            .orElseThrow();
     return switch (column) {
       case Distribution.Words words ->
           new Feature.Category(
-              words.name(), categories(words).sorted(Labels.BY_NUMBER_OR_NAME).toList());
+              words.name(),
+              categories(words).sorted(Labels.BY_NUMBER_OR_NAME).toList(),
+              question instanceof Feature.Category category ? category.gaps() : List.of(),
+              false);
       case Distribution.Numbers numbers ->
           new Feature.Number(
                   numbers.name(),
@@ -170,7 +169,7 @@ public record TableStatistics(
                   numbers.moments().deviation(),
                   OptionalDouble.empty(),
                   PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns))
-              .withGaps(gaps(numbers.name()));
+              .withGaps(question instanceof Feature.Number number ? number.gaps() : List.of());
     };
   }
 

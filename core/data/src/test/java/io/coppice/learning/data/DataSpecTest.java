@@ -33,7 +33,8 @@ class DataSpecTest {
             List.of(),
             0.2,
             Optional.of(new ImageFormat(List.of(64, 32), ImageFormat.Colours.GREY, null)),
-            Optional.empty());
+            Optional.empty(),
+            null);
     assertThat(DataSpec.read(table.toJson())).isEqualTo(table);
     DataSpec price = DataSpec.ofClasses(List.of()).predicting(new Target(5, 2, "EUR"));
     assertThat(DataSpec.read(price.toJson())).isEqualTo(price);

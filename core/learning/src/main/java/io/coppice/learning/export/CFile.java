@@ -165,7 +165,7 @@ public final class CFile {
                   + ": a number; NaN if it is missing"
                   + (n.gaps().isEmpty() ? "" : ", also instead of " + n.gaps()));
         }
-        case Feature.Category(String name, List<String> words, boolean _) -> {
+        case Feature.Category(String name, List<String> words, _, _) -> {
           String list = words.stream().map(CFile::quoted).collect(joining(", "));
           columns.add(group(inputs.size(), words.size(), 0, 0, 0, 1, 0, 0));
           inputs.add(quoted(name) + ": an index into " + group(list) + "; -1 for anything else");

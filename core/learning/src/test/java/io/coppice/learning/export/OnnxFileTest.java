@@ -293,7 +293,8 @@ class OnnxFileTest {
             List.of(),
             0.05,
             Optional.empty(),
-            Optional.empty());
+            Optional.empty(),
+            null);
     Dataset inputs = Datasets.open(table, Split.TRAIN).preprocess(data);
     TrainedModel plain = TestModels.of(new Architecture("mlp", data.inputs(), 1, window, 2), 3);
     TrainedModel model =

@@ -28,6 +28,8 @@ public final class DataSettings {
           "the name of a column",
           "found by each agent",
           "Column of a table with the classes");
+  public static final Setting<String> LABEL_GAPS =
+      of("data.label-gaps", "a list of codes", "none", "Labels that mean a missing value");
   public static final Setting<String> CLASS_NAMES =
       of(
           "data.classes",
@@ -113,6 +115,7 @@ public final class DataSettings {
   static final List<Setting<?>> ALL =
       List.of(
           LABEL,
+          LABEL_GAPS,
           CLASS_NAMES,
           SHARES,
           COLUMNS,

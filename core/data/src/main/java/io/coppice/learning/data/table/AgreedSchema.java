@@ -3,6 +3,7 @@ package io.coppice.learning.data.table;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.MissingValues;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,6 +1,7 @@
 package io.coppice.learning.data.table;
 
 import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;

@@ -3,10 +3,12 @@ package io.coppice.learning.data.table;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.MissingValues;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -58,6 +60,8 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
                 && range.stream().allMatch(Double::isFinite)),
         "its range must be two ascending numbers, such as [0, 120].");
     checkArgument(Set.copyOf(values).size() == values.size(), "it lists a value twice.");
+    // A guessed schema lists a code as a value, and its owner then only adds the gap.
+    values = values.stream().filter(Predicate.not(MissingValues.with(gaps)::contain)).toList();
   }
 
   /** Whether it has a range or values, so that a run needs no rows to encode it. */
@@ -80,7 +84,12 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
             .withGaps(options.missingValues(title).codes())
         : new Feature.Category(
             name,
-            values.stream().map(options.mapping().translation(name)).distinct().toList(),
+            values.stream()
+                .filter(Predicate.not(options.missingValues(title)::contain))
+                .map(options.mapping().translation(name))
+                .distinct()
+                .toList(),
+            options.missingValues(title).listed(),
             true);
   }
 }

@@ -215,6 +215,13 @@ public final class ExpectedSchema {
         found.add(new SchemaDifference.MissingClasses(lacking));
       }
     }
+    // Without noise, skipping an exact number could show the one person who has it.
+    if (isStrict
+        && named.isPresent()
+        && (spec.target().isPresent() || !table.orElseThrow().options().ranges().isEmpty())
+        && !spec.labelGaps().stream().allMatch(named.get().missingValues()::contain)) {
+      found.add(new SchemaDifference.LabelGaps(spec.labelGaps()));
+    }
     // Statistics count absent and unread columns as missing.
     List<Feature> read =
         spec.columns().stream()

@@ -89,7 +89,7 @@ public final class MappingAdvice {
         yield column.isNumber()
             && (!number.isScaled() || Math.abs(mean - number.mean()) < number.deviation());
       }
-      case Feature.Category(String _, List<String> values, boolean _) ->
+      case Feature.Category(String _, List<String> values, _, _) ->
           values.equals(List.of("*")) // statistics ask for any words
               ? !column.isNumber()
               : 2 * column.count(new Vocabulary(values)::contains) > column.filled();

@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.SampleGroups;

@@ -2,6 +2,8 @@ package io.coppice.learning.data.table;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.MissingValues;
+import io.coppice.learning.data.Vocabulary;
 import java.util.List;
 import java.util.Map;
 
@@ -30,10 +32,15 @@ public record Row(
   /** The cell of a column; missing if it has one of the model's codes for that. */
   Cell cell(Feature column) {
     Cell cell = cells.getOrDefault(column.name(), Cell.MISSING);
-    return column instanceof Feature.Number number
-            && !Float.isNaN(cell.number())
-            && Float.isNaN(number.value(cell.number()))
-        ? Cell.MISSING
-        : cell;
+    boolean isGap =
+        switch (column) {
+          case Feature.Number number ->
+              !Float.isNaN(cell.number()) && Float.isNaN(number.value(cell.number()));
+          case Feature.Category category ->
+              !category.gaps().isEmpty()
+                  && MissingValues.with(category.gaps()).contain(cell.text())
+                  && !new Vocabulary(category.values()).contains(cell.text());
+        };
+    return isGap ? Cell.MISSING : cell;
   }
 }

@@ -3,6 +3,7 @@ package io.coppice.learning.data.table;
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.Vocabulary;
 import io.coppice.learning.data.table.Row.Cell;

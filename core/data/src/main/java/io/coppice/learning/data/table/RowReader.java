@@ -4,6 +4,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.table.Row.Cell;
 import java.nio.file.Path;

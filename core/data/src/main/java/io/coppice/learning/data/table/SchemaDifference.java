@@ -21,6 +21,8 @@ public sealed interface SchemaDifference {
 
   record CategoriesAsNumbers(String column) implements SchemaDifference {}
 
+  record LabelGaps(List<String> codes) implements SchemaDifference {}
+
   record NewColumn(String column) implements SchemaDifference {}
 
   record FewColumns(int count) implements SchemaDifference {}
@@ -37,6 +39,9 @@ public sealed interface SchemaDifference {
           "It reads the numbers of %s as categories.".formatted(column);
       case CategoriesAsNumbers(var column) ->
           "It reads the categories of %s as numbers.".formatted(column);
+      case LabelGaps(var codes) ->
+          "It skips rows whose label is %s, as codes for a missing value."
+              .formatted(DataSpec.listed(codes));
       case NewColumn(var column) ->
           "It reads %s, which your table lacked when you agreed.".formatted(column);
       case FewColumns(int count) ->

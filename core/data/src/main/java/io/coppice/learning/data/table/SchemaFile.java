@@ -7,8 +7,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
-import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.Target;
 import java.nio.file.Files;
@@ -18,16 +17,17 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
  * A {@value TableOptions#FILE} without its table: all that an operator needs to start a run.
  *
- * @param proposal the preprocessing, before the partners' statistics refine it
+ * @param spec the preprocessing, before the partners' statistics refine it
  * @param table has the columns and the shape of the samples, but no rows
- * @param isFromRows whether ranges and categories were taken from real rows
+ * @param options all keys of the file
  */
-public record SchemaFile(Proposal proposal, Dataset table, boolean isFromRows) {
+public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
 
   private record NoRows(List<String> features) implements Samples {
     @Override
@@ -81,6 +81,15 @@ public record SchemaFile(Proposal proposal, Dataset table, boolean isFromRows) {
                 options.ignore().contains(title) || options.together().equals(Optional.of(title)));
     columns.values().removeIf(column -> column.kind().role != ColumnRole.VALUES);
 
+    options
+        .mapping()
+        .missing()
+        .forEach(
+            name ->
+                columns.putIfAbsent(
+                    name,
+                    new ColumnSchema(ColumnSchema.Kind.CATEGORY, List.of(), List.of(), List.of())));
+
     List<Feature> features = new ArrayList<>();
     List<String> open = new ArrayList<>();
     columns.forEach(
@@ -94,45 +103,23 @@ public record SchemaFile(Proposal proposal, Dataset table, boolean isFromRows) {
     checkArgument(!features.isEmpty(), "No feature has a 'range' or 'values'.");
     DataSpec spec =
         labelled(
-            DataSpec.ofColumns(Optional.of(options.mapping().name(label)), features, open),
+            DataSpec.ofColumns(Optional.of(options.mapping().name(label)), features, open)
+                .withLabelGaps(options.missingValues(label).listed()),
             outcome,
             options);
 
-    Notes notes = new Notes();
-    options
-        .schema()
-        .columns()
-        .forEach(
-            (title, column) -> {
-              boolean isLost =
-                  column.kind() == ColumnSchema.Kind.CATEGORY
-                      ? !column.gaps().isEmpty()
-                      : title.equals(label) && !options.missingValues(title).codes().isEmpty();
-              if (isLost) {
-                notes.warnItem(
-                    "local-gaps",
-                    "A run passes on 'gaps' only for numeric features, so each partner needs those of %s in its own data.yaml.",
-                    title);
-              }
-            });
-    options.mapping().missing().stream()
-        .filter(name -> !columns.containsKey(name))
-        .forEach(
-            name ->
-                notes.warnItem(
-                    "undescribed-columns",
-                    "These columns are left out, because the schema does not describe them: %s.",
-                    name));
     List<String> names = columns.keySet().stream().map(options.mapping()::name).toList();
     Dataset table =
         new Dataset(
             new Dataset.Shape(names.size(), 1, options.window(), spec.outputs()),
             new NoRows(names),
             Labels.numbered("", new int[0], spec.outputs()));
-    return new SchemaFile(
-        new Proposal(spec, notes.list()),
-        spec.target().map(table::predicting).orElse(table),
-        options.schema().isFromRows());
+    return new SchemaFile(spec, spec.target().map(table::predicting).orElse(table), options);
+  }
+
+  /** Whether ranges and categories were taken from real rows. */
+  public boolean isFromRows() {
+    return options.schema().isFromRows();
   }
 
   private static DataSpec labelled(DataSpec spec, ColumnSchema label, TableOptions options) {
@@ -142,6 +129,7 @@ public record SchemaFile(Proposal proposal, Dataset table, boolean isFromRows) {
     Stream<String> names =
         options.ranges().isEmpty()
             ? label.values().stream()
+                .filter(Predicate.not(MissingValues.with(spec.labelGaps())::contain))
                 .map(options.mapping().translation(spec.label().orElseThrow()))
                 .map(options.mapping().classTranslation())
             : Stream.concat(Stream.of(Double.NEGATIVE_INFINITY), options.ranges().stream())

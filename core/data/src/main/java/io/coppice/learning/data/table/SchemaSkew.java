@@ -10,7 +10,6 @@ import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
-import io.coppice.learning.data.Vocabulary;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -58,10 +57,10 @@ public final class SchemaSkew {
           TableSamples.of(data)
               .flatMap(rows -> rows.table().find(feature.name()))
               .filter(own -> own.role() == ColumnRole.VALUES);
-      if (column.isPresent()
-          && feature instanceof Feature.Category(String name, List<String> values, boolean _)) {
-        Vocabulary known = new Vocabulary(values);
-        int unknown = column.get().count(Predicate.not(known::contains));
+      if (column.isPresent() && feature instanceof Feature.Category category) {
+        String name = category.name();
+        Predicate<String> isUnknown = category.unknownWords();
+        int unknown = column.get().count(isUnknown);
         if (unknown > 0 && unknown < FEW_UNKNOWN * column.get().size()) {
           notes.addItem(
               "Rare categories that the run does not know are treated as 'other': %s.",
@@ -70,20 +69,22 @@ public final class SchemaSkew {
         }
         List<String> words =
             column.get().counts().entrySet().stream()
-                .filter(word -> !known.contains(word.getKey()))
+                .filter(word -> isUnknown.test(word.getKey()))
                 .sorted(Map.Entry.<String, Integer>comparingByValue().reversed())
                 .map(word -> format("%.40s (%,d)", word.getKey(), word.getValue()))
                 .toList();
         if (!words.isEmpty()) {
           notes.add(
               Diagnostic.warningOrInfo(
-                  hasManyUnknown(column.get(), known),
+                  unknown > MANY_UNKNOWN * column.get().size(),
                   "unknown-categories",
                   "The run does not know these categories of %s, so they are treated as 'other': %s.%s",
                   name,
                   DataSpec.listed(words),
                   MappingAdvice.forWords(
-                      TableSamples.of(data).orElseThrow().table(), column.get(), values)));
+                      TableSamples.of(data).orElseThrow().table(),
+                      column.get(),
+                      category.values())));
         }
       }
     }
@@ -176,14 +177,10 @@ public final class SchemaSkew {
     }
   }
 
-  private static boolean hasManyUnknown(Column column, Vocabulary known) {
-    return column.count(Predicate.not(known::contains)) > MANY_UNKNOWN * column.size();
-  }
-
   /** Others may read an agent's log, so this shows none of its words. */
   private static void compare(Feature.Category run, Column column, Notes warnings) {
-    int unknown = column.count(Predicate.not(new Vocabulary(run.values())::contains));
-    if (hasManyUnknown(column, new Vocabulary(run.values()))) {
+    int unknown = column.count(run.unknownWords());
+    if (unknown > MANY_UNKNOWN * column.size()) {
       warnings.warnItem(
           UNKNOWN,
           "Many values are categories that the run does not know: %s.",

@@ -3,6 +3,7 @@ package io.coppice.learning.data.table;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.table.Lines.Line;

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.PlainYaml;
 import java.io.IOException;

@@ -11,6 +11,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Microaggregation;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
@@ -133,7 +134,9 @@ final class TableReview {
       reviewClasses(labels.names());
     }
     Optional<String> label = samples.classes().column().map(Column::name);
-    return DataSpec.ofColumns(label, features, ignored);
+    return DataSpec.ofColumns(label, features, ignored)
+        .withLabelGaps(
+            samples.classes().column().map(own -> own.missingValues().listed()).orElse(List.of()));
   }
 
   /** The rows of samples, each once. */
@@ -256,7 +259,8 @@ final class TableReview {
     features.add(
         isNumber
             ? number(column).withGaps(column.missingValues().codes())
-            : new Feature.Category(column.name(), words, column.holdsCodes()));
+            : new Feature.Category(
+                column.name(), words, column.missingValues().listed(), column.holdsCodes()));
     if (column.holdsCodes() && column.declared().isEmpty()) {
       notes.addItem("These columns seem to hold codes, so they are categories: %s.", column.name());
     }

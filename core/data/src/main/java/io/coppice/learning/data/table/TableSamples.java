@@ -6,6 +6,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.SampleGroups;
 import io.coppice.learning.data.Samples;
@@ -18,6 +19,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
 
@@ -248,7 +250,21 @@ public record TableSamples(
   @Override
   public IntFunction<String> privateLabels(Dataset data, DataSpec spec) {
     Column label = privateLabel(spec, firstRows(data));
-    return i -> ClassColumn.name(table, label, lastRow(i), spec.target().isPresent());
+    IntPredicate isGap = hasLabelGap(spec);
+    return i ->
+        isGap.test(i) ? "" : ClassColumn.name(table, label, lastRow(i), spec.target().isPresent());
+  }
+
+  @Override
+  public IntPredicate hasLabelGap(DataSpec spec) {
+    Optional<Column> found = ClassColumn.byTitle(table, spec.label());
+    if (found.isEmpty() || spec.labelGaps().isEmpty()) {
+      return _ -> false;
+    }
+    Column label = found.get();
+    MissingValues gaps = MissingValues.with(spec.labelGaps());
+    return i ->
+        gaps.contain(label.hasWords() ? label.text(lastRow(i)) : "", label.number(lastRow(i)));
   }
 
   @Override

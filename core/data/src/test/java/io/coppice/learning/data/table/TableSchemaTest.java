@@ -125,6 +125,69 @@ class TableSchemaTest {
             new RowEncoder(spec).inputs(List.of(new RowReader(spec).read(Map.of("crp", 99)))));
   }
 
+  private SchemaFile operators(String yaml) throws IOException {
+    return SchemaFile.read(
+        Files.writeString(directory.resolve("schema.yaml"), yaml), Optional.empty());
+  }
+
+  private static DataSpec counted(SchemaFile schema, Dataset partner) {
+    return DataSpec.read(
+        StatisticsQuery.of(schema.table(), schema.spec())
+            .ask(List.of(partner), true)
+            .proposal()
+            .spec()
+            .toJson());
+  }
+
+  @Test
+  void gapsOfCategoriesAndOfTheLabelReachAPartnerWithoutTheSchema() throws IOException {
+    SchemaFile schema =
+        operators(
+"""
+label: cost
+schema:
+  cost: {kind: number, range: [0, 99], gaps: [-999]}
+  ward: {kind: category, values: [a, b, 9], gaps: [9, Refused]}
+""");
+    options("label: cost");
+    Dataset partner =
+        table(
+            "cost,ward,x",
+            400,
+            i ->
+                (i < 100 ? -999 : i / 10.0)
+                    + ","
+                    + List.of("a", "b", "9", "refused").get(i % 4)
+                    + ","
+                    + i / 7.0);
+    DataSpec spec = counted(schema, partner);
+    Shape input = new Shape(3, 1, 1);
+
+    assertThat(((Feature.Category) spec.columns().getFirst()).values()).containsExactly("a", "b");
+    assertThat(new RowEncoder(spec).warnings(List.of(new RowReader(spec).read(Map.of("ward", 9)))))
+        .noneMatch(note -> note.code().equals("unknown-category"));
+    assertThat(partner.preprocess(spec).size()).isEqualTo(300);
+    assertThat(partner.preprocessPrivately(spec, input).size()).isEqualTo(300);
+    assertThat(partner.preprocessByRecord(schema.spec(), input).labelled().size()).isEqualTo(300);
+    assertThat(spec.target().orElseThrow().mean()).isCloseTo(25, within(1.0));
+    assertThat(new ExpectedSchema(partner).differences(spec, true))
+        .contains(new SchemaDifference.LabelGaps(List.of("-999")));
+    assertThat(new ExpectedSchema(partner).differences(spec, false)).isEmpty();
+  }
+
+  @Test
+  void aGapOfTheLabelIsNoClass() throws IOException {
+    SchemaFile schema =
+        operators(
+            "label: y\ngaps: [open]\nschema: {x: {kind: number, range: [0, 300]}, y: {kind: category, values: [a, b, open]}}");
+    options("label: y");
+    Dataset partner = table("x,y", 300, i -> i + ".5," + List.of("a", "b", "open").get(i % 3));
+    DataSpec spec = counted(schema, partner);
+    assertThat(spec.classes()).containsExactly("a", "b");
+    assertThat(partner.preprocessPrivately(spec, new Shape(spec.inputs(), 1, 1)).size())
+        .isEqualTo(200);
+  }
+
   @Test
   void aGuessedSchemaShowsNoRareValueAndStartsARun() throws IOException {
     Dataset data =
@@ -145,11 +208,11 @@ class TableSchemaTest {
 
     SchemaFile schema = SchemaFile.read(options(lines), Optional.empty());
     assertThat(schema.isFromRows()).isTrue();
-    assertThat(schema.proposal().spec().columns())
+    assertThat(schema.spec().columns())
         .containsExactly(
             Feature.Number.ofRange("age", 20, 90),
-            new Feature.Category("work", List.of("a: [b] #", "no"), true));
-    assertThat(schema.proposal().spec().classes()).containsExactly("no", "yes");
+            new Feature.Category("work", List.of("a: [b] #", "no"), List.of(), true));
+    assertThat(schema.spec().classes()).containsExactly("no", "yes");
     assertThat(new SchemaInference(Datasets.open(directory, Split.TRAIN)).missingLines()).isEmpty();
   }
 

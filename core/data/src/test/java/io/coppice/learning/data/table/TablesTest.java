@@ -115,7 +115,8 @@ class TablesTest {
             List.of(),
             0.4,
             Optional.empty(),
-            Optional.empty());
+            Optional.empty(),
+            null);
     Dataset data =
         read("age,size,work,label,ill\n50,1,home,x,yes\n?,,1.0,x,no\n30,2,field,x,yes\n1,1,1,x,so\n")
             .preprocess(run);

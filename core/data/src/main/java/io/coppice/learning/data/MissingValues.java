@@ -1,10 +1,10 @@
-package io.coppice.learning.data.table;
+package io.coppice.learning.data;
 
-import io.coppice.learning.data.Notation;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Cells that mean a missing value.
@@ -12,7 +12,7 @@ import java.util.Set;
  * @param words in lower case
  * @param numbers that a table has instead of a value, such as -9999
  */
-record MissingValues(Set<String> words, Set<Float> numbers) {
+public record MissingValues(Set<String> words, Set<Float> numbers) {
 
   /** What tools write. A dash or 'none' may be a class, so they are not missing. */
   private static final Set<String> USUAL =
@@ -25,14 +25,14 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
   private static final int LONGEST_USUAL = 7;
 
   /** Whether a word means a missing value where all other cells are numbers. */
-  static boolean isNoNumber(String text) {
+  public static boolean isNoNumber(String text) {
     return text.length() <= LONGEST_USUAL
         && !Character.isDigit(text.charAt(0)) // most cells, and this is quick
         && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
   }
 
   /** The usual ones and others. */
-  static MissingValues with(List<String> own) {
+  public static MissingValues with(List<String> own) {
     Set<String> words = new HashSet<>(USUAL);
     Set<Float> numbers = new HashSet<>();
     for (String text : own) {
@@ -52,7 +52,7 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
    * @param text without blanks around it
    * @param number NaN if the text is none
    */
-  boolean contain(String text, float number) {
+  public boolean contain(String text, float number) {
     if (!Float.isNaN(number)) {
       return !numbers.isEmpty() && numbers.contains(number);
     }
@@ -64,8 +64,21 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
         && words.contains(text.toLowerCase(Locale.ROOT));
   }
 
+  /** The same for a word of a category. */
+  public boolean contain(String word) {
+    return contain(word, Notation.POINT.number(word));
+  }
+
+  /** The codes besides the usual ones, as a definition lists them. */
+  public List<String> listed() {
+    return Stream.concat(
+            codes().stream().map(Notation::plain),
+            words.stream().filter(word -> !USUAL.contains(word)).sorted())
+        .toList();
+  }
+
   /** The numbers, as a model carries them. */
-  List<Double> codes() {
+  public List<Double> codes() {
     return numbers.stream()
         .filter(Float::isFinite)
         .sorted()
