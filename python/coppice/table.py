@@ -90,11 +90,13 @@ def _words(cells: list[str], column: Record, among: Sequence[int] | None) -> lis
 def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> list[Any]:
     values = np.array([float(cell) if NUMBER.fullmatch(cell) else np.nan for cell in cells], np.float32)
     values[np.isinf(values)] = np.nan
+    gaps = np.array(column.get("gaps", []), np.float32)
     if among is None:
         _tell(column, cells, np.isnan(values), "are not numbers and count as missing")
     else:
+        values = _without_outer_gaps(values, values[among], gaps)
         values = _rounded(values, values[among])
-    values[np.isin(values, np.array(column.get("gaps", []), np.float32))] = np.nan
+    values[np.isin(values, gaps)] = np.nan
     marker = []
     if (ramps := column.get("ramps")) and ramps["marksMissing"]:
         marker = [np.isnan(values)]
@@ -112,6 +114,15 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
     else:
         inputs = [(values - np.float32(column["mean"])) / np.float32(column["deviation"])]
     return [*(np.where(np.isnan(values), 0, one) for one in inputs), *marker]
+
+
+def _without_outer_gaps(values: Floats, used: Floats, gaps: Floats) -> Floats:
+    """A rare code such as 999 must not be rounded to a real value. Inner gaps could pick single people."""
+    known, decoded = np.sort(used[~np.isnan(used)]), values.copy()
+    if len(known) >= MIN_PEOPLE:
+        high = known[-MIN_PEOPLE]
+        decoded[np.isin(values, gaps) & ((values < min(known[MIN_PEOPLE - 1], high)) | (values > high))] = np.nan
+    return decoded
 
 
 def _rounded(values: Floats, used: Floats) -> Floats:

@@ -1,6 +1,9 @@
 package io.coppice.learning.data.table;
 
+import static io.coppice.common.Numbers.floats;
+
 import io.coppice.common.Numbers;
+import io.coppice.learning.data.Bounds;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Microaggregation;
@@ -134,7 +137,7 @@ record TableInputs(
           values[s] = roundsCells(number) ? cell : encodings.get(f).getFirst().of(cell);
         }
         if (roundsCells(number)) {
-          cells.put(position + i, Microaggregation.ofCells(values, persons));
+          cells.put(position + i, rounding(number, values, persons));
         } else {
           levels.put(position + i, new Microaggregation(values, persons));
         }
@@ -143,6 +146,20 @@ record TableInputs(
     }
     return new Rounded(
         new TableInputs(table, wanted, columns, words, encodings, cells, starts, length), levels);
+  }
+
+  /**
+   * A rare code such as 999 must not be rounded to a real value. Between the values that five
+   * people reach, a gap counts only after rounding, or it could pick single people.
+   */
+  private static DoubleUnaryOperator rounding(
+      Feature.Number number, float[] cells, long[] persons) {
+    Bounds common = Bounds.of(i -> cells[i], persons).orElse(Bounds.NONE);
+    DoubleUnaryOperator decoded =
+        cell -> cell < common.low() || cell > common.high() ? number.value((float) cell) : cell;
+    return decoded.andThen(
+        Microaggregation.ofCells(
+            floats(cells.length, i -> decoded.applyAsDouble(cells[i])), persons));
   }
 
   /** After sorting, a position would not tell which rows a prediction is for. */
