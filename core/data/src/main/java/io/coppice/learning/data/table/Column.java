@@ -420,6 +420,11 @@ final class Column {
         || (looksNumeric() && !holdsCodes());
   }
 
+  /** Whether it has enough different numbers to name people. */
+  boolean hasManyNumbers() {
+    return isNumber() && different() >= ColumnRole.MANY;
+  }
+
   private boolean looksNumeric() {
     int none = range.getCount() == filled() ? 0 : count(MissingValues::isNoNumber);
     return range.getCount() > limits

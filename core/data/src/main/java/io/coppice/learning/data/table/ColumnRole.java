@@ -137,11 +137,6 @@ enum ColumnRole {
         && column.different() >= MANY;
   }
 
-  /** Many different numbers may be pseudonyms that nobody has recognised, each with many rows. */
-  static boolean mayHavePseudonyms(Column column) {
-    return column.isNumber() && column.different() >= MANY;
-  }
-
   /** Whether the title of a label says that its numbers are names. */
   static boolean namesClasses(Column label) {
     return title(label.title()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));

@@ -313,6 +313,7 @@ public final class ExpectedSchema {
             .filter(
                 c -> isNeeded(c) || (!spare.isEmpty() && !table.orElseThrow().isHidden(c.name())))
             .toList());
+    spec.columns().forEach(this::checkCodes);
     List<String> own = named.map(words::get).orElse(List.of());
     if (spec.target().isEmpty()
         && own.size() > 1
@@ -323,6 +324,19 @@ public final class ExpectedSchema {
           table.orElseThrow().file(),
           DataSpec.listed(spec.classes()),
           data.samples().adviceOnClasses(spec));
+    }
+  }
+
+  /** Without the owner's word, all codes of such a column would become "other". */
+  private void checkCodes(Feature feature) {
+    Optional<Column> column = find(feature.name()).filter(own -> kinds.get(own) == Kind.NUMBERS);
+    if (feature instanceof Feature.Category codes
+        && codes.declared()
+        && codes.values().size() > 1
+        && column.filter(table.orElseThrow()::mayHavePseudonyms).isPresent()) {
+      throw new DataFormatException(
+          "The run reads the numbers of %s as codes, but they could be pseudonyms. If they identify nobody, add 'schema: {%1$s: category}' to %s.",
+          column.orElseThrow().title(), TableOptions.FILE);
     }
   }
 

@@ -387,6 +387,22 @@ public final class Table {
                                 file(), "it lacks " + title + ", which identifies people")));
   }
 
+  /**
+   * Many different numbers may be pseudonyms that nobody has recognised, each with many rows. That
+   * does no harm if another column surely names people, because then five of them must share a
+   * category.
+   */
+  boolean mayHavePseudonyms(Column column) {
+    return column.hasManyNumbers()
+        && person(names(ClassColumn.of(this, Optional.empty())))
+            .filter(
+                own ->
+                    own.role() != ColumnRole.THINGS
+                        && own.different() >= ColumnRole.MANY
+                        && own.filled() >= CellMarks.NUMBERS * rows)
+            .isEmpty();
+  }
+
   private void checkHas(Path file, Set<String> names, String name, Path other) {
     if (!names.contains(name)) {
       throw new DataFormatException(

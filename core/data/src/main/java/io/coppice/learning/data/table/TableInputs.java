@@ -92,7 +92,7 @@ record TableInputs(
     for (int f = 0; f < wanted.size(); f++) {
       if (wanted.get(f) instanceof Feature.Category category) {
         merged.set(f, new ArrayList<>());
-        boolean mayName = ColumnRole.mayHavePseudonyms(columns.get(f));
+        boolean mayName = table.mayHavePseudonyms(columns.get(f));
         if (mayName) {
           notes.warnItem(
               "codes-as-pseudonyms",

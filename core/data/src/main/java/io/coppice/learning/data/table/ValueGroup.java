@@ -71,7 +71,10 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
     for (Feature feature : wanted.columns()) {
       groups.add(
           readable(data, feature)
-              .map(column -> withoutFreeText(column, of(column, rows, persons), List.of()))
+              .map(
+                  column ->
+                      withoutFreeText(
+                          column, of(column, rows, persons), listedCodes(table, column, feature)))
               .orElse(List.of()));
     }
     if (!table.options().ranges().isEmpty()) {
@@ -132,6 +135,16 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
                     : column.role() == ColumnRole.VALUES && column.isNumber());
   }
 
+  /** The codes that a schema lists for a column which looks like numbers here. */
+  private static List<String> listedCodes(Table table, Column column, Feature feature) {
+    return feature instanceof Feature.Category codes
+            && codes.declared()
+            && column.hasManyNumbers()
+            && !table.mayHavePseudonyms(column)
+        ? codes.values()
+        : List.of();
+  }
+
   private static boolean isNearlyEmpty(Dataset data, Column column) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
     IntPredicate hasValue = i -> column.word(samples.lastRow(data.position(i))) != Column.EMPTY;
@@ -146,7 +159,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
    */
   private static List<ValueGroup> withoutFreeText(
       Column column, List<ValueGroup> groups, List<String> known) {
-    boolean mayName = column.role() != ColumnRole.VALUES || ColumnRole.mayHavePseudonyms(column);
+    boolean mayName = column.role() != ColumnRole.VALUES || column.hasManyNumbers();
     List<String> words =
         groups.stream().flatMap(g -> g.word.stream()).filter(word -> !word.isEmpty()).toList();
     boolean isCategory = TableReview.isCategory(column, words);

@@ -9,6 +9,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.nn.Shape;
@@ -186,6 +187,32 @@ schema:
     assertThat(spec.classes()).containsExactly("a", "b");
     assertThat(partner.preprocessPrivately(spec, new Shape(spec.inputs(), 1, 1)).size())
         .isEqualTo(200);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"patient, false", "x, true"})
+  void manyNumericCodesAreKeptOrTheOwnerIsToldHow(String first, boolean needsOwner)
+      throws IOException {
+    SchemaFile schema =
+        operators(
+            "schema: {label: {kind: category, values: [no, yes]}, tariff: {kind: category, values: %s}}"
+                .formatted(IntStream.range(0, 60).boxed().toList()));
+    IntFunction<Object> row = i -> i * 7 % 1009 + "," + i % 60;
+    if (needsOwner) {
+      assertThatThrownBy(
+              () ->
+                  new ExpectedSchema(table(first + ",tariff", 600, row))
+                      .checkTitlesOfStatistics(schema.spec()))
+          .hasMessageContaining("'schema: {tariff: category}'");
+      options("schema: {tariff: category}");
+    }
+    Dataset partner = table(first + ",tariff", 600, row);
+    new ExpectedSchema(partner).checkTitlesOfStatistics(schema.spec());
+
+    Dataset used =
+        RareValueSuppression.protect(
+            partner.preprocessPrivately(counted(schema, partner), new Shape(61, 1, 1)));
+    assertThat(inputs(used, 42)[42]).isOne();
   }
 
   @Test
