@@ -128,7 +128,12 @@ enum ColumnRole {
 
   /** Whether a column with this title must know all its values, however many there are. */
   static boolean mayName(String column) {
-    return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED, UNIQUE));
+    return isLikelyName(column) || title(column).matches(UNIQUE);
+  }
+
+  /** Whether the title alone suggests an identifier. That of "uric acid" does not. */
+  static boolean isLikelyName(String column) {
+    return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED));
   }
 
   /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */

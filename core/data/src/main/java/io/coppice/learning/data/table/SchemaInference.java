@@ -65,7 +65,7 @@ public final class SchemaInference {
   public String missingLines() {
     String columns =
         samples.table().columns().stream()
-            .filter(column -> samples.table().isInFile(column) && column.declared().isEmpty())
+            .filter(column -> column.declared().isEmpty())
             .map(this::line)
             .collect(Collectors.joining());
     return columns.isEmpty() ? "" : HEAD + missingKeys() + "schema:\n" + columns;

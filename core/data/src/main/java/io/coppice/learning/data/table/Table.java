@@ -476,6 +476,7 @@ public final class Table {
   /** Adds an empty column that the files lack. */
   void addAbsent(String name) {
     Column column = new Column(name, false);
+    column.follow(options.readingBy(Optional.empty()));
     IntStream.range(0, rows).forEach(_ -> column.add("", Float.NaN));
     columns.put(name, column);
   }

@@ -297,7 +297,7 @@ public record TableSamples(
 
   /** Whether a column that is of no use here may have values elsewhere, and names nobody. */
   public boolean mayHelpElsewhere(String column) {
-    return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.mayName(column);
+    return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.isLikelyName(column);
   }
 
   /** Whether nobody has chosen the label. */

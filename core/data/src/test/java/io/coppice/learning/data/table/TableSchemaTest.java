@@ -216,6 +216,16 @@ schema:
   }
 
   @Test
+  void columnsThatASampleLacksAreNotLost() throws IOException {
+    options("missing: [crp, ward]\nschema: {crp: {kind: number, range: [0, 300]}}");
+    Dataset sample = table("x,uric acid", 100, i -> i + ".5,");
+    assertThat(sample.spec().columns()).extracting(Feature::name).containsExactly("x", "crp");
+    assertThat(StatisticsQuery.of(sample, sample.spec()).spec().ignored()).isEmpty();
+    assertThat(new SchemaInference(sample).missingLines())
+        .contains("ward: {kind: category}  # check");
+  }
+
+  @Test
   void aGuessedSchemaShowsNoRareValueAndStartsARun() throws IOException {
     Dataset data =
         table(
