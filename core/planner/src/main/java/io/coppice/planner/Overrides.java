@@ -44,6 +44,9 @@ public final class Overrides {
   /** Unknown settings that are named; nobody reads thousands. */
   private static final int MAX_PROBLEMS = 20;
 
+  /** A key of files, but no setting: it never reaches the log. */
+  private static final String ORIGIN = "data.origin";
+
   /**
    * @param place start of messages about it, such as the line in a file
    * @param name the setting as the user wrote it
@@ -63,6 +66,8 @@ public final class Overrides {
   private final List<String> problems = new ArrayList<>();
   private Optional<Source> runId = Optional.empty();
 
+  private Optional<Path> fileFromRows = Optional.empty();
+
   /** Files that were read. Copies share them, because large networks take time. */
   private Map<Path, Backbone> backbones = new HashMap<>();
 
@@ -76,8 +81,18 @@ public final class Overrides {
   }
 
   Overrides file(String text, Path file) {
-    RunFile.parse(text, file, problems)
-        .forEach((key, value) -> set(key, new Source(value.json(), value.place(), key)));
+    Map<String, RunFile.Value> values = RunFile.parse(text, file, problems);
+    RunFile.Value origin = values.remove(ORIGIN);
+    if (origin != null) {
+      switch (RunFile.text(origin.json())) {
+        case "rows" -> fileFromRows = Optional.of(file);
+        case "public" -> {}
+        default ->
+            problems.add(
+                new Source(origin.json(), origin.place(), ORIGIN).refusal("rows or public"));
+      }
+    }
+    values.forEach((key, value) -> set(key, new Source(value.json(), value.place(), key)));
     return this;
   }
 
@@ -191,6 +206,7 @@ public final class Overrides {
     copy.given.keySet().removeIf(isKept.negate());
     copy.problems.addAll(problems);
     copy.runId = runId;
+    copy.fileFromRows = fileFromRows;
     copy.backbones = backbones;
     return copy;
   }
@@ -209,6 +225,11 @@ public final class Overrides {
   /** The given settings, without those that are switched off. */
   Stream<Setting<?>> enabled() {
     return given.keySet().stream().filter(setting -> !get(setting).equals(Optional.of(false)));
+  }
+
+  /** The file of settings, if it says that its preprocessing was taken from real rows. */
+  public Optional<Path> fileFromRows() {
+    return fileFromRows;
   }
 
   /** The run id that the user gave. */

@@ -221,7 +221,8 @@ public final class RunStarter {
       Plan plan, Overrides given, Optional<Path> data, Optional<Path> schemaFromRows)
       throws IOException, InterruptedException {
     List<Path> files =
-        Stream.concat(schemaFromRows.stream(), data.stream())
+        Stream.of(schemaFromRows, given.fileFromRows(), data)
+            .flatMap(Optional::stream)
             .filter(file -> coalition.filter(own -> own.acceptsUnprotected(file)).isEmpty())
             .toList();
     if (files.isEmpty() || !RunDefinition.hasDifferentialPrivacy(plan.definition())) {
@@ -233,7 +234,9 @@ public final class RunStarter {
                 String.join(" and ", files.stream().map(Path::toString).toList()),
                 data.isPresent()
                     ? "classes, categories, ranges and test scores"
-                    : "classes, categories and rounded ranges");
+                    : given.fileFromRows().isPresent()
+                        ? "classes, categories, means and quantiles"
+                        : "classes, categories and rounded ranges");
     if (options.dryRun() || (options.ifAbsent() && exists(given))) {
       out.println(Diagnostic.warning("unprotected-rows", risk));
     } else if (!accepts.test(risk)) {

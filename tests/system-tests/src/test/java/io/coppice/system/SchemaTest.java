@@ -46,6 +46,13 @@ class SchemaTest extends CoalitionStory {
     assertThat(refused.exitCode()).isOne();
     assertThat(refused.out() + refused.err())
         .contains("get no privacy guarantee", "--accept-unprotected");
+    Path printed =
+        Files.writeString(
+            operator.file("run.yaml"),
+            CommandRun.of("data", "check", north.file("patients.csv").toString(), "--definition")
+                .out());
+    assertThat(attempt(typed.replace("--schema " + schema, "--file " + printed)).out())
+        .contains(printed + " get no privacy guarantee");
     assertThat(attempt("run list").out()).doesNotContain("stay-1");
 
     command(typed, "--accept-unprotected");

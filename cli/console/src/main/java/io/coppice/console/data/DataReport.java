@@ -298,7 +298,8 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
       int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
       definition.put("model", Map.of("input", List.of(channels, data.height(), data.width())));
     }
-    definition.put("data", new ObjectMapper().convertValue(spec.toJson(), Map.class));
+    definition.put(
+        "data", new ObjectMapper().convertValue(spec.toJson().put("origin", "rows"), Map.class));
     DumperOptions options = new DumperOptions();
     options.setSplitLines(false);
     out.print(new Yaml(options).dump(definition));
