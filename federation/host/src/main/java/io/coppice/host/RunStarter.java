@@ -360,8 +360,8 @@ public final class RunStarter {
                     UserError.reading(
                         "--data",
                         () ->
-                            Datasets.open(path, Split.TEST, spec.label())
-                                .preprocess(spec)
+                            schema
+                                .preprocess(Datasets.open(path, Split.TEST, spec.label()))
                                 .notes())));
     return new Facts.Data(schema.table(), spec);
   }

@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -120,6 +121,32 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
   /** Whether ranges and categories were taken from real rows. */
   public boolean isFromRows() {
     return options.schema().isFromRows();
+  }
+
+  /**
+   * Preprocesses the operator's test data, which are read by their own options.
+   *
+   * @throws DataFormatException if they do not fit, or have other windows or bins of the label
+   */
+  public Dataset preprocess(Dataset test) {
+    TableSamples.of(test)
+        .map(TableSamples::table)
+        .ifPresent(
+            rows -> {
+              checkSame("window", TableOptions::window, rows);
+              if (!options.ranges().isEmpty()) {
+                checkSame("ranges", TableOptions::ranges, rows);
+              }
+            });
+    return test.preprocess(spec);
+  }
+
+  private void checkSame(String key, Function<TableOptions, ?> value, Table test) {
+    if (!value.apply(options).equals(value.apply(test.options()))) {
+      throw new DataFormatException(
+          "The schema has '%s: %s', so the test data need that line in %s.",
+          key, value.apply(options), test.options().fileFor(test.file()));
+    }
   }
 
   private static DataSpec labelled(DataSpec spec, ColumnSchema label, TableOptions options) {

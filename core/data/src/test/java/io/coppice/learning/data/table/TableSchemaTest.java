@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class TableSchemaTest {
 
@@ -223,6 +224,19 @@ schema:
     assertThat(StatisticsQuery.of(sample, sample.spec()).spec().ignored()).isEmpty();
     assertThat(new SchemaInference(sample).missingLines())
         .contains("ward: {kind: category}  # check");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"window: 4", "ranges: [5.5]"})
+  void testDataMustBeCutAsTheSchemaSays(String line) throws IOException {
+    SchemaFile schema =
+        operators(
+            line
+                + "\nlabel: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: number, range: [0, 9]}}");
+    IntFunction<Object> row = _ -> random.nextFloat(9) + "," + random.nextFloat(9);
+    assertThatThrownBy(() -> schema.preprocess(table("x,y", 100, row))).hasMessageContaining(line);
+    options(line);
+    assertThat(schema.preprocess(table("x,y", 100, row)).width()).isEqualTo(schema.table().width());
   }
 
   @Test
