@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Writes what Coppice has guessed about a table as lines of {@value TableOptions#FILE}, for a
@@ -152,11 +153,26 @@ public final class SchemaInference {
     if (kind == Kind.CATEGORY) {
       return Optional.of("rare values are left out").filter(_ -> items.size() < column.different());
     }
+    if (!isLabel(column) && data.personColumn().isEmpty() && comesInBlocks(column)) {
+      return Optional.of("if these numbers identify people, write {kind: person}");
+    }
     if (!column.missingValueCodes().isEmpty()) {
       return Optional.of("an extreme value may mean 'missing'; if so, add it as gaps: [CODE]");
     }
     return Optional.of("if these few whole numbers are codes, write kind: category")
         .filter(_ -> column.areWhole() && column.different() > 2 && column.different() <= FEW);
+  }
+
+  /** Exports usually keep the rows of a person together. */
+  private static boolean comesInBlocks(Column column) {
+    long changes =
+        IntStream.range(1, column.size())
+            .filter(row -> column.hash(row) != column.hash(row - 1))
+            .count();
+    return column.areWhole()
+        && column.hasManyNumbers()
+        && column.different() < column.filled() / 1.5
+        && changes < 1.1 * column.different();
   }
 
   /** What five people reach, with room for other sites, and rounded outwards. */

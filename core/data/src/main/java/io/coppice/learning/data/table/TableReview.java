@@ -234,6 +234,7 @@ final class TableReview {
     reasons.add(column.name() + " (" + reason + ")");
     if (column.different() <= 1
         || column.role() == ColumnRole.TOGETHER
+        || (column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY)
         || column
             .declared()
             .filter(own -> own.kind().role != ColumnRole.VALUES)

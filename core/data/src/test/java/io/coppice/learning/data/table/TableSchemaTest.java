@@ -240,6 +240,19 @@ schema:
   }
 
   @Test
+  void aGuessedSchemaMarksNumbersThatMayBePeople() throws IOException {
+    Dataset data = table("cow,kg", 300, i -> i / 3 + "," + i % 70);
+    assertThat(
+            new SchemaInference(data)
+                .missingLines()
+                .lines()
+                .filter(line -> line.contains("identify people")))
+        .singleElement()
+        .asString()
+        .contains("cow");
+  }
+
+  @Test
   void aGuessedSchemaShowsNoRareValueAndStartsARun() throws IOException {
     Dataset data =
         table(
