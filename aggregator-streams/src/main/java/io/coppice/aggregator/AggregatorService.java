@@ -55,6 +55,15 @@ public final class AggregatorService implements Service {
   /** With Kafka's default of 45 s, a dead instance would stop its runs for that long. */
   private static final Duration SESSION_TIMEOUT = Duration.ofSeconds(10);
 
+  /**
+   * A new instance takes a task at once if it has to restore at most this many records, which takes
+   * seconds. With Kafka's defaults, it would get two tasks every ten minutes.
+   */
+  private static final long QUICK_RESTORE_RECORDS = 1_000_000;
+
+  /** It restores larger tasks in the background first. Kafka allows no shorter interval. */
+  private static final Duration WARM_UP_PROBE = Duration.ofMinutes(1);
+
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   private final LogSerdes serdes;
@@ -127,6 +136,12 @@ public final class AggregatorService implements Service {
     settings.putIfAbsent(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
     settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, config.commitInterval().toMillis());
     settings.put(StreamsConfig.NUM_STANDBY_REPLICAS_CONFIG, config.standbyReplicas());
+    if (config.standbyReplicas() == 0) { // otherwise a ready copy should be preferred
+      settings.putIfAbsent(StreamsConfig.ACCEPTABLE_RECOVERY_LAG_CONFIG, QUICK_RESTORE_RECORDS);
+    }
+    settings.putIfAbsent(StreamsConfig.MAX_WARMUP_REPLICAS_CONFIG, Integer.MAX_VALUE);
+    settings.putIfAbsent(
+        StreamsConfig.PROBING_REBALANCE_INTERVAL_MS_CONFIG, WARM_UP_PROBE.toMillis());
     settings.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, -1); // the broker's default
     settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0L);
     settings.put(StreamsConfig.ROCKSDB_CONFIG_SETTER_CLASS_CONFIG, SmallRocksDb.class);

@@ -1,6 +1,7 @@
 package io.coppice.aggregator;
 
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.aggregator.shards.ShardAggregator;
 import io.coppice.aggregator.shards.UpdateLog;
@@ -8,8 +9,10 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -59,7 +62,7 @@ public final class AggregatorTopology {
     Topology topology = new Topology();
 
     topology
-        .addSource("shard-inputs", raw, raw, Topic.UPDATES.name(prefix), closes)
+        .addSource("shard-inputs", raw, raw, names(InputRecords.BY_SHARD, prefix))
         .addProcessor(
             "shard-aggregator",
             () ->
@@ -73,25 +76,17 @@ public final class AggregatorTopology {
             "shard-inputs")
         .addStateStore(store(ShardAggregator.STORE), "shard-aggregator");
     Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
-    shards.add(ShardAggregator.AGGREGATES, Topic.AGGREGATES, serdes.aggregates, byShard());
-    shards.add(ShardAggregator.IMPORTANCE, Topic.IMPORTANCE, serdes.aggregates, byShard());
+    for (ShardKind kind : ShardKind.values()) {
+      Topic topic = kind == ShardKind.DELTA ? Topic.AGGREGATES : Topic.IMPORTANCE;
+      shards.add(ShardAggregator.sink(kind, true), topic, serdes.aggregates, byShard(true));
+      shards.add(ShardAggregator.sink(kind, false), topic, serdes.aggregates, byShard(false));
+    }
     shards.add(ShardAggregator.CHECKS, Topic.CHECKS, serdes.checks, null);
     shards.add(ShardAggregator.DIGESTS, Topic.DIGESTS, serdes.digests, null);
     shards.add(ShardAggregator.REJECTS, Topic.REJECTS, serdes.rejects, null);
 
     topology
-        .addSource(
-            "run-inputs",
-            raw,
-            raw,
-            Topic.RUNS.name(prefix),
-            Topic.COMMANDS.name(prefix),
-            Topic.AGENTS.name(prefix),
-            Topic.MASKS.name(prefix),
-            Topic.SUBMISSIONS.name(prefix),
-            Topic.CHECKS.name(prefix),
-            Topic.DIGESTS.name(prefix),
-            Topic.TICKS.name(prefix))
+        .addSource("run-inputs", raw, raw, names(InputRecords.BY_RUN, prefix))
         .addProcessor(
             "round-coordinator",
             () -> new RoundCoordinator(serdes, prefix, partitions, telemetry),
@@ -103,6 +98,10 @@ public final class AggregatorTopology {
     rounds.add(RoundCoordinator.TICKS, Topic.TICKS, serdes.ticks, null);
     rounds.add(RoundCoordinator.REJECTS, Topic.REJECTS, serdes.rejects, null);
     return topology;
+  }
+
+  private static String[] names(List<Topic> topics, String prefix) {
+    return topics.stream().map(topic -> topic.name(prefix)).toArray(String[]::new);
   }
 
   /** A state store on disk, with a changelog and without a cache. */
@@ -123,9 +122,12 @@ public final class AggregatorTopology {
     }
   }
 
-  private static StreamPartitioner<byte[], AggregateShard> byShard() {
+  private static StreamPartitioner<byte[], AggregateShard> byShard(boolean isSpread) {
     return (topic, key, aggregate, partitions) ->
-        Optional.of(Set.of(LogKeys.shardPartition(aggregate.getShard(), partitions)));
+        Optional.of(
+            Set.of(
+                LogKeys.shardPartition(
+                    aggregate.getRunId(), isSpread, aggregate.getShard(), partitions)));
   }
 
   /** Sends a record to every partition (KIP-837). */

@@ -278,6 +278,7 @@ final class RunPublisher extends RunWorker {
     }
     for (CheckpointShard shard : checkpoint) {
       writer.sendByShard(
+          run,
           Topic.CHECKPOINTS,
           log.serdes().checkpoints,
           LogKeys.checkpoint(run.id(), shard.getShard()),

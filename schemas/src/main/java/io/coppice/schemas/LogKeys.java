@@ -65,9 +65,14 @@ public final class LogKeys {
     return runId + "/" + shard;
   }
 
-  /** Partition of a topic by shard. */
-  public static int shardPartition(int shard, int partitions) {
-    return shard % partitions;
+  /**
+   * Partition of a topic by shard. Consecutive shards are in consecutive partitions.
+   *
+   * @param isSpread {@link TrainingRun#getSpread}
+   */
+  public static int shardPartition(String runId, boolean isSpread, int shard, int partitions) {
+    long first = isSpread ? runPartition(runId, partitions) : 0;
+    return Math.floorMod(first + shard, partitions);
   }
 
   /** Partition of a topic by run: Kafka's default for the run id as key. */

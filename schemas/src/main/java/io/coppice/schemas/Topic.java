@@ -12,7 +12,7 @@ import org.apache.avro.specific.SpecificRecord;
  *
  * <p>All topics {@link Partitioning#BY_RUN by run} have the same number of partitions. So all
  * records of a run for the coordinator have the same partition number. Topics {@link
- * Partitioning#BY_SHARD by shard} store shard k in partition k mod P.
+ * Partitioning#BY_SHARD by shard} follow {@link LogKeys#shardPartition}.
  */
 public enum Topic {
   RUNS("runs", TrainingRun.class, Partitioning.BY_RUN, Retention.FOREVER),

@@ -6,6 +6,7 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
 
@@ -14,6 +15,26 @@ import org.apache.kafka.common.errors.SerializationException;
  * the record silently. Here an invalid record becomes a {@link RejectedRecord}.
  */
 public final class InputRecords {
+
+  /** What shard aggregators read. */
+  public static final List<Topic> BY_SHARD = List.of(Topic.UPDATES, Topic.CLOSES);
+
+  /** What round coordinators read. */
+  public static final List<Topic> BY_RUN =
+      List.of(
+          Topic.RUNS,
+          Topic.COMMANDS,
+          Topic.AGENTS,
+          Topic.MASKS,
+          Topic.SUBMISSIONS,
+          Topic.CHECKS,
+          Topic.DIGESTS,
+          Topic.TICKS);
+
+  /**
+   * Marks a spread run's records in {@code closes}, because shard aggregators read no definitions.
+   */
+  public static final String SPREAD_HEADER = "spread";
 
   /** Space for the other fields of a rejected record. */
   private static final int ENVELOPE_BYTES = 16 << 10;

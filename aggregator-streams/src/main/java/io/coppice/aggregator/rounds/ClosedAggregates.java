@@ -9,6 +9,7 @@ import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -23,7 +24,8 @@ import java.util.Optional;
  * @param importanceShards 0 if the round did not ask for importance
  * @param partitions number of partitions of the topics by shard
  */
-record ClosedAggregates(int round, int deltaShards, int importanceShards, int partitions) {
+record ClosedAggregates(
+    TrainingRun run, int round, int deltaShards, int importanceShards, int partitions) {
 
   private static final Comparator<AggregateDigest> ORDER =
       Comparator.comparing(AggregateDigest::getKind).thenComparingInt(AggregateDigest::getShard);
@@ -36,6 +38,7 @@ record ClosedAggregates(int round, int deltaShards, int importanceShards, int pa
     }
     return Optional.of(
         new ClosedAggregates(
+            state.run().definition(),
             state.lastClosedRound(),
             progress.getClosedDeltaShards(),
             progress.getClosedImportanceShards(),
@@ -56,14 +59,13 @@ record ClosedAggregates(int round, int deltaShards, int importanceShards, int pa
           round,
           report.getRound());
     }
-    if (report.getPartition() < 0 || report.getPartition() >= partitionsInvolved()) {
+    int partition = report.getPartition();
+    PartitionShards own =
+        PartitionShards.in(run.getRunId(), run.getSpread(), partition, partitions);
+    if (partition < 0 || partition >= partitions || own.first() >= partitionsInvolved()) {
       return Fault.fault(
-          RejectReason.MALFORMED,
-          "Partition %d has no shards; only the first %d have some.",
-          report.getPartition(),
-          partitionsInvolved());
+          RejectReason.MALFORMED, "Partition %d has no shards of round %d.", partition, round);
     }
-    PartitionShards own = new PartitionShards(report.getPartition(), partitions);
     List<AggregateDigest> shards = report.getShards();
     int delta = own.count(deltaShards);
     if (shards.size() != delta + own.count(importanceShards)) {
@@ -72,7 +74,7 @@ record ClosedAggregates(int round, int deltaShards, int importanceShards, int pa
     for (int i = 0; i < shards.size(); i++) {
       AggregateDigest shard = shards.get(i);
       boolean isDelta = i < delta;
-      int index = report.getPartition() + partitions * (isDelta ? i : i - delta);
+      int index = own.get(isDelta ? i : i - delta);
       if (shard.getKind() != (isDelta ? ShardKind.DELTA : ShardKind.IMPORTANCE)
           || shard.getShard() != index
           || shard.getDigest().remaining() != ContentDigest.BYTES) {

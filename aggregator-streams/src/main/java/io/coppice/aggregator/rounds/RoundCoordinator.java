@@ -15,6 +15,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunProgress;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigests;
@@ -42,6 +43,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import org.apache.avro.specific.SpecificRecord;
+import org.apache.kafka.common.header.Headers;
+import org.apache.kafka.common.header.internals.RecordHeaders;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.processor.Cancellable;
 import org.apache.kafka.streams.processor.PunctuationType;
@@ -71,6 +74,9 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   public static final String CLOSES = "closes";
   public static final String TICKS = "ticks";
   public static final String REJECTS = "round-rejects";
+
+  /** In a larger run, joins and rejections share commits. One for each would take minutes. */
+  private static final int FEW_AGENTS = 32;
 
   private static final Logger log = LoggerFactory.getLogger(RoundCoordinator.class);
 
@@ -361,15 +367,23 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     Record<byte[], SpecificRecord> record =
         new Record<>(entry.getRunId().getBytes(UTF_8), entry, at);
     context.forward(record, ROUNDS);
-    find(entry.getRunId())
-        .ifPresent(run -> meters.progressed(entry.getRunId(), run.state().progress()));
+    RunState state = find(entry.getRunId()).orElseThrow().state();
+    meters.progressed(entry.getRunId(), state.progress());
     meters.written(entry, at);
     LedgerEvent event = LedgerEvent.of(entry);
     // When a run finishes, the sums of an abandoned round can go.
     if (event instanceof LedgerEvent.Closed || event instanceof LedgerEvent.Finished) {
-      context.forward(record, CLOSES);
+      Headers headers = new RecordHeaders();
+      if (state.run().definition().getSpread()) {
+        headers.add(InputRecords.SPREAD_HEADER, new byte[0]);
+      }
+      context.forward(record.withHeaders(headers), CLOSES);
     }
-    if (!(event instanceof LedgerEvent.Accepted)) {
+    boolean concernsOneAgent =
+        event instanceof LedgerEvent.Joined || event instanceof LedgerEvent.Rejected;
+    if (concernsOneAgent
+        ? state.agents().size() <= FEW_AGENTS
+        : !(event instanceof LedgerEvent.Accepted)) {
       context.commit(); // somebody waits for it
     }
   }

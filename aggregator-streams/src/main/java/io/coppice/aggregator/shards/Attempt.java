@@ -14,14 +14,18 @@ import java.util.TreeMap;
 final class Attempt {
 
   private final Reference claims;
+  private final int expectedShards;
   private final NavigableMap<ShardId, Summand> summands = new TreeMap<>();
   private int int16Shards;
 
   /**
-   * @param claims what the first shard says about the update
+   * @param first the shard that came first, which says what the update has
    */
-  Attempt(Reference claims) {
-    this.claims = claims;
+  Attempt(Summand first, int partitions) {
+    this.claims = first.reference();
+    PartitionShards own = PartitionShards.with(first.shard().shard(), partitions);
+    this.expectedShards =
+        own.count(claims.getDeltaShards()) + own.count(claims.getImportanceShards());
   }
 
   /** Whether another shard agrees with the first one about the update. */
@@ -52,9 +56,8 @@ final class Attempt {
   }
 
   /** Whether all shards of this partition are there. */
-  boolean isComplete(PartitionShards own) {
-    return summands.size()
-        == own.count(claims.getDeltaShards()) + own.count(claims.getImportanceShards());
+  boolean isComplete() {
+    return summands.size() >= expectedShards;
   }
 
   /** Sum of the squares of the delta's values. */

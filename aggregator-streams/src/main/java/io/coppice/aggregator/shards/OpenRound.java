@@ -1,10 +1,11 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.ledger.ShardValues;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * An open round on the heap: the shards of each update, and the sums so far. All of it can be
@@ -15,23 +16,35 @@ import java.util.Optional;
  */
 final class OpenRound {
 
+  private static final int MAX_UNEXPECTED = 32;
+
   private final Map<AttemptId, Attempt> attempts = new HashMap<>();
   private final Map<ShardId, Accumulator> accumulators = new HashMap<>();
+  private final Set<Attempt> incomplete = new HashSet<>();
+  private final int partitions;
   private long values;
+
+  OpenRound(int partitions) {
+    this.partitions = partitions;
+  }
 
   /** The attempt of a summand; created if it is new. */
   Attempt attempt(Summand summand) {
-    return attempts.computeIfAbsent(summand.attempt(), id -> new Attempt(summand.reference()));
+    return attempts.computeIfAbsent(summand.attempt(), id -> new Attempt(summand, partitions));
   }
 
   Optional<Attempt> attempt(AttemptId id) {
     return Optional.ofNullable(attempts.get(id));
   }
 
-  /** Whether there are so many updates or more, none with a missing shard. */
-  boolean hasAll(int updates, PartitionShards own) {
+  /**
+   * Whether there are so many updates or a few more, none with a missing shard. Far beyond that,
+   * the guess was wrong, and a commit for each further update would slow the round down.
+   */
+  boolean hasAll(int updates) {
     return attempts.size() >= updates
-        && attempts.values().stream().allMatch(attempt -> attempt.isComplete(own));
+        && attempts.size() <= updates + MAX_UNEXPECTED
+        && incomplete.isEmpty();
   }
 
   Optional<Accumulator> accumulator(ShardId shard) {
@@ -44,12 +57,19 @@ final class OpenRound {
   }
 
   /**
-   * Adds a summand to its sum. Skips it if the sum already has its agent, it does not fit the
-   * others, or there is no space for another sum.
+   * Adds a summand to its attempt and its sum. The sum skips it if it already has its agent, it
+   * does not fit the others, or there is no space for another sum.
    *
    * @param room how many values further sums may have
    */
   void accumulate(Summand summand, ShardValues data, long room) {
+    Attempt attempt = attempt(summand);
+    attempt.add(summand, data.encoding());
+    if (attempt.isComplete()) {
+      incomplete.remove(attempt);
+    } else {
+      incomplete.add(attempt);
+    }
     int count = summand.reference().getValueCount();
     Accumulator accumulator = accumulators.get(summand.shard());
     if (accumulator == null) {

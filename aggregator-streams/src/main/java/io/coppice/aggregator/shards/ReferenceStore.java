@@ -5,8 +5,8 @@ import io.coppice.aggregator.state.Reference;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
 import org.apache.avro.message.BinaryMessageDecoder;
@@ -28,6 +28,7 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
 
   private static final String REFERENCES = "reference/";
   private static final String CLOSED = "closed/";
+  private static final HexFormat HEX = HexFormat.of();
 
   /** Makes rounds, which start at -1, sort as text. */
   private static final int ROUND_SHIFT = 1;
@@ -68,18 +69,16 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
   }
 
   private static String prefix(RoundId round) {
-    return String.format(
-        Locale.ROOT, "%s%s/%08x/", REFERENCES, round.runId(), round.round() + ROUND_SHIFT);
+    return REFERENCES + round.runId() + "/" + HEX.toHexDigits(round.round() + ROUND_SHIFT) + "/";
   }
 
   private static String key(Summand s) {
-    return String.format(
-        Locale.ROOT,
-        "%s%x/%08x/%016x",
-        prefix(s.round()),
-        s.shard().kind().ordinal(),
-        s.shard().shard(),
-        s.offset());
+    return prefix(s.round())
+        + s.shard().kind().ordinal()
+        + "/"
+        + HEX.toHexDigits(s.shard().shard())
+        + "/"
+        + HEX.toHexDigits(s.offset());
   }
 
   static Summand summand(String key, byte[] value) {

@@ -77,11 +77,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   public static final String STORE = ReferenceStore.NAME;
 
   /** The names of the topology's sinks. */
-  public static final String AGGREGATES = "aggregates";
-
-  public static final String IMPORTANCE = "importance";
-
   public static final String CHECKS = "checks";
+
   public static final String DIGESTS = "digests";
   public static final String REJECTS = "shard-rejects";
 
@@ -107,7 +104,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
 
   private ProcessorContext<byte[], SpecificRecord> context;
   private ReferenceStore references;
-  private PartitionShards own;
+  private int partition;
   private UpdateLog updates;
   private ShardMeters meters;
   private final ShardValues values = new ShardValues();
@@ -133,13 +130,21 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     this.telemetry = telemetry;
   }
 
+  /**
+   * The name of the sink for aggregates. Each placement has its own, because a partitioner sees
+   * only the record.
+   */
+  public static String sink(ShardKind kind, boolean isSpread) {
+    return (isSpread ? "spread-" : "") + (kind == ShardKind.DELTA ? "aggregates" : "importance");
+  }
+
   @Override
   public void init(ProcessorContext<byte[], SpecificRecord> context) {
     this.context = context;
     this.references = new ReferenceStore(context.getStateStore(STORE));
-    this.own = new PartitionShards(context.taskId().partition(), partitions);
+    this.partition = context.taskId().partition();
     this.updates = updateLogs.get();
-    this.meters = telemetry.shards(own.partition());
+    this.meters = telemetry.shards(partition);
     rebuild();
     context.schedule(
         Telemetry.SWEEP, PunctuationType.WALL_CLOCK_TIME, now -> meters.forgetIdleRuns());
@@ -198,21 +203,20 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       report(shard, Optional.empty(), Optional.of(e.fault()), message);
       throw e;
     }
-    OpenRound round = openRounds.computeIfAbsent(summand.round(), id -> new OpenRound());
+    OpenRound round = openRounds.computeIfAbsent(summand.round(), id -> new OpenRound(partitions));
     Attempt attempt = round.attempt(summand);
     boolean repeated = attempt.has(summand.shard());
     if (!repeated) {
       references.put(summand);
-      attempt.add(summand, shard.getEncoding());
       round.accumulate(summand, values, room - valuesOnHeap());
       meters.taken(shard.getRunId(), message.value().length);
       meters.onHeap(openRounds.size(), valuesOnHeap());
     }
-    if (attempt.isComplete(own)) {
+    if (attempt.isComplete()) {
       // Report again if a shard is repeated: after another rejection, the sender may repeat the
       // same update.
       report(shard, Optional.of(attempt), Optional.empty(), message);
-      if (round.hasAll(expectedUpdates(shard), own)) {
+      if (round.hasAll(expectedUpdates(shard))) {
         context.commit(); // probably the last report that the coordinator waits for
       }
     }
@@ -238,7 +242,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
 
   /** Checks a shard and reads it into {@link #values}. */
   private Summand check(UpdateShard shard, long offset) throws UnusableRecordException {
-    UnusableRecordException.throwIf(ShardChecks.fields(shard, own));
+    UnusableRecordException.throwIf(ShardChecks.fields(shard, partition, partitions));
     UnusableRecordException.throwIf(ShardChecks.values(shard, values.read(shard)));
     Summand summand =
         new Summand(
@@ -282,7 +286,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             shard.getRound(),
             shard.getAgentId(),
             shard.getSubmission(),
-            own.partition(),
+            partition,
             shard.getMaskVersion(),
             shard.getWeight(),
             shard.getDeltaShards(),
@@ -324,7 +328,9 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
         <= references.lastClosed(id.runId()).orElse(ShardChecks.BEFORE_ALL_ROUNDS)) {
       throw unusable(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound());
     }
-    NavigableMap<ShardId, List<Summand>> summands = summands(id, closed);
+    boolean isSpread = message.headers().lastHeader(InputRecords.SPREAD_HEADER) != null;
+    NavigableMap<ShardId, List<Summand>> summands =
+        summands(id, closed, PartitionShards.in(id.runId(), isSpread, partition, partitions));
     Map<ShardId, Accumulator> sums = sums(id, closed, summands);
     long totalWeight = closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
     List<AggregateDigest> digests = new ArrayList<>();
@@ -336,13 +342,12 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
           byte[] key = LogKeys.shard(id.runId(), shard.kind(), shard.shard()).getBytes(UTF_8);
           meters.written(id.runId(), aggregate.getValues().remaining());
           context.forward(
-              new Record<>(key, aggregate, message.timestamp()),
-              shard.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE);
+              new Record<>(key, aggregate, message.timestamp()), sink(shard.kind(), isSpread));
         });
     if (!digests.isEmpty()) {
       int voided = (int) sums.values().stream().filter(sum -> sum.isVoid(closed)).count();
       AggregateDigests made =
-          new AggregateDigests(id.runId(), id.round(), own.partition(), digests, voided);
+          new AggregateDigests(id.runId(), id.round(), partition, digests, voided);
       context.forward(new Record<>(id.runId().getBytes(UTF_8), made, message.timestamp()), DIGESTS);
     }
     forget(id);
@@ -353,14 +358,14 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   }
 
   /** The contributors' records for every shard of this partition, in the order of their offsets. */
-  private NavigableMap<ShardId, List<Summand>> summands(RoundId id, RoundClosed closed)
-      throws UnusableRecordException {
+  private NavigableMap<ShardId, List<Summand>> summands(
+      RoundId id, RoundClosed closed, PartitionShards own) throws UnusableRecordException {
     NavigableMap<ShardId, List<Summand>> summands = new TreeMap<>();
     own.of(closed.getDeltaShards())
         .forEach(k -> summands.put(new ShardId(ShardKind.DELTA, k), new ArrayList<>()));
     own.of(closed.getImportanceShards())
         .forEach(k -> summands.put(new ShardId(ShardKind.IMPORTANCE, k), new ArrayList<>()));
-    OpenRound round = openRounds.getOrDefault(id, new OpenRound());
+    OpenRound round = openRounds.getOrDefault(id, new OpenRound(partitions));
     for (var block : summands.entrySet()) {
       for (Contributor sender : ModelRules.summands(closed)) {
         AttemptId attempt = new AttemptId(sender.getAgentId(), sender.getSubmissionDigest());
@@ -391,7 +396,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             id.round(),
             id.runId(),
             attempt.agentId(),
-            own.partition(),
+            partition,
             shard.kind(),
             shard.shard());
     log.error("{}", fault.detail());
@@ -416,7 +421,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
    */
   private Map<ShardId, Accumulator> sums(
       RoundId id, RoundClosed closed, NavigableMap<ShardId, List<Summand>> summands) {
-    OpenRound round = openRounds.getOrDefault(id, new OpenRound());
+    OpenRound round = openRounds.getOrDefault(id, new OpenRound(partitions));
     Map<ShardId, Accumulator> sums = new HashMap<>();
     if (closed.getDropped() != null) {
       summands.keySet().forEach(k -> sums.put(k, Accumulator.of(closed.getDropped(), k.shard())));
@@ -512,8 +517,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
         Cause.REBUILD,
         known,
         summand -> {
-          OpenRound round = openRounds.computeIfAbsent(summand.round(), id -> new OpenRound());
-          round.attempt(summand).add(summand, values.encoding());
+          OpenRound round =
+              openRounds.computeIfAbsent(summand.round(), id -> new OpenRound(partitions));
           round.accumulate(summand, values, room - valuesOnHeap());
         });
     meters.onHeap(openRounds.size(), valuesOnHeap());
@@ -528,7 +533,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   private void reread(Cause cause, NavigableMap<Long, Summand> wanted, Consumer<Summand> action) {
     long start = System.nanoTime();
     updates.read(
-        own.partition(),
+        partition,
         new TreeSet<>(wanted.keySet()),
         (offset, value) -> {
           UpdateShard shard = serdes.updates.deserialize("", value);
@@ -538,7 +543,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
                 "Offset "
                     + offset
                     + " of partition "
-                    + own.partition()
+                    + partition
                     + " of the updates has another record than when it was checked.");
           }
           values.read(shard);

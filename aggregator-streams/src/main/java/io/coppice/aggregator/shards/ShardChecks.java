@@ -6,7 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
-import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -94,9 +93,10 @@ public final class ShardChecks {
   /**
    * Checks that the fields fit each other and the partition.
    *
-   * @param own the shards of the record's partition
+   * <p>The run's definition is unknown here, so both placements pass. The coordinator tells them
+   * apart.
    */
-  public static Optional<Fault> fields(UpdateShard shard, PartitionShards own) {
+  public static Optional<Fault> fields(UpdateShard shard, int partition, int partitions) {
     if (shard.getDeltaShards() < 1
         || shard.getDeltaShards() > MAX_SHARDS
         || shard.getImportanceShards() < 0
@@ -118,13 +118,14 @@ public final class ShardChecks {
           shard.getShard(),
           count);
     }
-    if (!own.holds(shard.getShard())) {
+    if (partition != LogKeys.shardPartition(shard.getRunId(), true, shard.getShard(), partitions)
+        && partition
+            != LogKeys.shardPartition(shard.getRunId(), false, shard.getShard(), partitions)) {
       return fault(
           RejectReason.MALFORMED,
-          "Shard %d belongs in partition %d, not %d.",
+          "Shard %d does not belong in partition %d.",
           shard.getShard(),
-          LogKeys.shardPartition(shard.getShard(), own.partitions()),
-          own.partition());
+          partition);
     }
     if (shard.getWeight() < 1) {
       return fault(

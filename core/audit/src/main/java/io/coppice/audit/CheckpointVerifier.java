@@ -8,7 +8,6 @@ import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.CheckpointShard;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -109,7 +108,7 @@ final class CheckpointVerifier implements AutoCloseable {
    */
   static void check(LogRecord record, CheckpointShard shard, RunDefinition run, int partitions) {
     if (!shard.getRunId().equals(run.id())
-        || LogKeys.shardPartition(shard.getShard(), partitions) != record.partition()) {
+        || run.partitionOf(shard.getShard(), partitions) != record.partition()) {
       throw Violation.at(
           record, "shard", "The shard does not belong in this partition of the run.");
     }

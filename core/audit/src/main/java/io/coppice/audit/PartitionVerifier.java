@@ -5,6 +5,7 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.Outliers;
+import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.ledger.ShardSum;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.run.log.EvidenceSource;
@@ -50,7 +51,7 @@ final class PartitionVerifier implements AutoCloseable {
   private final EvidenceSource source;
   private final RunDefinition run;
   private final int partition;
-  private final int partitions;
+  private final PartitionShards own;
   private final OptionalLong aggregatesFrom;
   private boolean fromStart;
 
@@ -87,7 +88,9 @@ final class PartitionVerifier implements AutoCloseable {
     this.source = source;
     this.run = run;
     this.partition = partition;
-    this.partitions = source.partitions(Topic.UPDATES);
+    this.own =
+        PartitionShards.in(
+            run.id(), run.definition().getSpread(), partition, source.partitions(Topic.UPDATES));
     this.aggregatesFrom = aggregatesFrom;
     this.fromStart = aggregatesFrom.isEmpty();
   }
@@ -103,13 +106,13 @@ final class PartitionVerifier implements AutoCloseable {
     squares.clear();
     List<Recomputed> found = new ArrayList<>();
     OptionalLong firstOffset = OptionalLong.empty();
-    int deltas = count(round, ShardKind.DELTA);
+    int deltas = own.count(round.count(ShardKind.DELTA));
     if (deltas > 0) {
       openAggregates();
       read(aggregates, Topic.AGGREGATES, ShardKind.DELTA, round, deltas, found);
       firstOffset = OptionalLong.of(found.getFirst().record.offset());
     }
-    int uploads = count(round, ShardKind.IMPORTANCE);
+    int uploads = own.count(round.count(ShardKind.IMPORTANCE));
     if (uploads > 0) {
       openImportance(round.round());
       read(importance, Topic.IMPORTANCE, ShardKind.IMPORTANCE, round, uploads, found);
@@ -148,11 +151,6 @@ final class PartitionVerifier implements AutoCloseable {
     openImportance(Integer.MAX_VALUE);
     aggregates.expectEnd("The run has no further aggregate.");
     importance.expectEnd("The run has no further aggregate.");
-  }
-
-  /** Number of shards of a kind in this partition. */
-  private int count(RoundEvidence round, ShardKind kind) {
-    return Math.ceilDiv(Math.max(0, round.count(kind) - partition), partitions);
   }
 
   private void openAggregates() {
@@ -197,7 +195,7 @@ final class PartitionVerifier implements AutoCloseable {
                 count));
       }
       AggregateShard aggregate = PeekingCursor.value(next.get(), AggregateShard.class);
-      check(next.get(), aggregate, kind, partition + i * partitions, round);
+      check(next.get(), aggregate, kind, own.get(i), round);
       found.add(new Recomputed(next.get(), aggregate, run));
       cursor.next();
     }

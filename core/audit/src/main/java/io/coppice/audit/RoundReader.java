@@ -10,7 +10,6 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.Topic;
@@ -140,7 +139,7 @@ public final class RoundReader implements AutoCloseable {
       List<PeekingCursor> partitions, int round, int values) {
     List<AggregateShard> shards = new ArrayList<>();
     for (int s = 0; s < run.shards().count(values); s++) {
-      PeekingCursor partition = partitions.get(LogKeys.shardPartition(s, partitions.size()));
+      PeekingCursor partition = partitions.get(run.partitionOf(s, partitions.size()));
       int shard = s;
       while (partition
           .peek(AggregateShard.class)

@@ -41,7 +41,8 @@ public final class RunPlanner {
           NoiseDefaults::chooseMeasuring,
           TrainingDefaults::choosePatience,
           RunPlanner::chooseEncoding,
-          CoalitionDefaults::chooseDeadlines);
+          CoalitionDefaults::chooseDeadlines,
+          ShardDefaults::choose);
 
   private RunPlanner() {}
 

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 
 /** Writes settings for people: an example file, the table in the docs, and descriptions of runs. */
 public final class SettingsText {
@@ -153,6 +154,11 @@ public final class SettingsText {
     boolean takesAll = one.getTraining().getLongSums() == LongSums.TAKE;
     return Settings.ALL.stream()
         .filter(setting -> !takesAll || !setting.equals(Settings.LONG_SUMS))
+        // The same holds for a run from before shards were spread.
+        .filter(
+            setting ->
+                one.getSpread()
+                    || !Set.of(Settings.SPREAD, Settings.SHARD_VALUES).contains(setting))
         .filter(setting -> !isSameData || !setting.isIn("data"))
         .filter(setting -> !isSame(setting.value(one), setting.value(other)))
         .map(setting -> difference(setting, text(setting, one), text(setting, other)))

@@ -27,6 +27,7 @@ import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
@@ -482,6 +483,11 @@ public record RunDefinition(
 
   public Shards shards() {
     return new Shards(definition.getShardValues());
+  }
+
+  /** Where a shard is in a topic by shard with so many partitions. */
+  public int partitionOf(int shard, int partitions) {
+    return LogKeys.shardPartition(id(), definition.getSpread(), shard, partitions);
   }
 
   /** Bytes of the run's largest record, at most: a mask, a shard, or the definition's network. */

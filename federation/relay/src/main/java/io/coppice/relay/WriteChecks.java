@@ -107,7 +107,7 @@ final class WriteChecks {
     int partition =
         sender.shard() < 0
             ? LogKeys.runPartition(run.id(), count)
-            : LogKeys.shardPartition(sender.shard(), count);
+            : run.partitionOf(sender.shard(), count);
     if (!record.key().equals(sender.key()) || !record.place().equals(new Place(topic, partition))) {
       throw Refusal.of(422, "A record for %s has the wrong key or partition.", record.place());
     }

@@ -8,7 +8,9 @@ import io.coppice.common.Figures;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.export.OnnxFile;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
+import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AggregateShard;
@@ -105,19 +107,19 @@ class DemoLogTest {
       assertThat(withoutTime(undisturbed)).isEqualTo(withoutTime(audit));
       verifiesAllRunsIfNoneIsNamed();
 
-      long offset = forgeAnAggregate();
+      LogPosition position = forgeAnAggregate(run);
       CommandRun forged = onLog("audit", "verify", run);
       assertThat(forged.exitCode()).isOne();
-      assertThat(forged.out())
-          .contains("aggregates-0@" + offset + ": The run has no further aggregate.");
+      assertThat(forged.out()).contains(position + ": The run has no further aggregate.");
       assertThat(forged.err().strip())
           .isEqualTo(
               "Run %s is NOT verified: An aggregate of round 1 is not the sum of the signed"
-                  + " updates. (aggregates-0@%d)",
-              run, offset);
+                  + " updates. (%s)",
+              run, position);
       CommandRun json = onLog("audit", "verify", run, "--json");
       assertThat(json.exitCode()).isOne();
-      assertThat(JSON.readTree(json.out()).at("/violation/offset").longValue()).isEqualTo(offset);
+      assertThat(JSON.readTree(json.out()).at("/violation/offset").longValue())
+          .isEqualTo(position.offset());
       assertThat(JSON.readTree(json.out()).at("/verdicts")).hasSize(2);
     }
   }
@@ -433,12 +435,14 @@ class DemoLogTest {
 
   /**
    * Writes the last aggregate again with one value changed and a matching digest. Returns its
-   * offset.
+   * position.
    */
-  private long forgeAnAggregate() {
+  private LogPosition forgeAnAggregate(String runId) {
     try (LogReader reader = new LogReader(log)) {
       LogSerdes serdes = new LogSerdes(log.newRegistry());
-      reader.followFrom(Topic.AGGREGATES, 0, 0);
+      RunDefinition run = EventLog.of(log).find(Optional.of(runId)).orElseThrow();
+      int partition = run.partitionOf(0, reader.partitions(Topic.AGGREGATES));
+      reader.followFrom(Topic.AGGREGATES, partition, 0);
       AggregateShard last = null;
       while (!reader.hasReachedEnd()) {
         for (LogReader.Entry entry : reader.poll(Duration.ofMillis(200))) {
@@ -447,10 +451,11 @@ class DemoLogTest {
       }
       last.getValues().put(3, (byte) (last.getValues().get(3) ^ 0x40));
       last.setDigest(ContentDigest.of(last));
-      long end = reader.position(Topic.AGGREGATES, 0).getAsLong();
+      long end = reader.position(Topic.AGGREGATES, partition).getAsLong();
       try (TransactionalWriter writer = new TransactionalWriter(log, "forger", last.getRunId())) {
         writer.begin();
         writer.sendByShard(
+            run,
             Topic.AGGREGATES,
             serdes.aggregates,
             LogKeys.shard(last.getRunId(), last.getKind(), last.getShard()),
@@ -458,7 +463,7 @@ class DemoLogTest {
             last);
         writer.commit();
       }
-      return end;
+      return new LogPosition(Topic.AGGREGATES, partition, end);
     }
   }
 

@@ -153,17 +153,23 @@ public final class HandmadeUpdate {
    */
   public void send(TransactionalWriter writer, LogSerdes serdes, Predicate<UpdateShard> sent) {
     writer.begin();
+    add(writer, serdes, sent);
+    writer.commit();
+  }
+
+  /** Like {@link #send}, but in a transaction that is open. */
+  void add(TransactionalWriter writer, LogSerdes serdes, Predicate<UpdateShard> sent) {
     shards.stream()
         .filter(sent)
         .forEach(
             shard ->
                 writer.sendByShard(
+                    run,
                     Topic.UPDATES,
                     serdes.updates,
                     LogKeys.shard(runOfShardKeys, shard.getKind(), shard.getShard()),
                     shard.getShard(),
                     shard));
     writer.sendByRun(Topic.SUBMISSIONS, serdes.submissions, submissionKey, submission);
-    writer.commit();
   }
 }

@@ -96,6 +96,7 @@ final class Resubmission implements AutoCloseable {
         .forEach(
             shard ->
                 writer.sendByShard(
+                    copy,
                     Topic.UPDATES,
                     cluster.serdes().updates,
                     LogKeys.shard(copy.id(), shard.getKind(), shard.getShard()),

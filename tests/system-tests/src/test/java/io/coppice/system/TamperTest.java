@@ -452,7 +452,7 @@ class TamperTest {
 
     Violation aggregates = violation(log -> log.truncate(aggregate(ROUND, 5)));
     assertThat(aggregates.topic()).isEqualTo(Topic.AGGREGATES);
-    assertThat(aggregates.partition()).isEqualTo(5 % TestCluster.SHARD_PARTITIONS);
+    assertThat(aggregates.partition()).isEqualTo(aggregate(ROUND, 5).partition());
   }
 
   /**

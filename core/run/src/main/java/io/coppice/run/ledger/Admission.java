@@ -11,7 +11,6 @@ import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LayerMask;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.RejectReason;
@@ -276,7 +275,7 @@ public final class Admission {
     }
     List<ShardDigest> submitted =
         submission.getShards().stream()
-            .filter(s -> LogKeys.shardPartition(s.getShard(), partitions) == check.getPartition())
+            .filter(s -> run.partitionOf(s.getShard(), partitions) == check.getPartition())
             .toList();
     if (!submitted.equals(check.getShards())) {
       return fault(

@@ -1,40 +1,41 @@
 package io.coppice.run.ledger;
 
-import static io.coppice.common.Preconditions.checkArgument;
-
 import io.coppice.schemas.LogKeys;
 import java.util.stream.IntStream;
 
 /**
- * The shards of one partition: all k with k mod {@code partitions} = {@code partition}.
+ * A run's shards in one partition: all k with k mod {@code partitions} = {@code first}.
  *
  * @param partitions number of partitions of the topics by shard
  */
-public record PartitionShards(int partition, int partitions) {
+public record PartitionShards(int first, int partitions) {
 
-  public PartitionShards {
-    checkArgument(
-        partition >= 0 && partition < partitions,
-        "There is no partition %d of %d.",
-        partition,
-        partitions);
+  /** The inverse of {@link LogKeys#shardPartition}. */
+  public static PartitionShards in(String runId, boolean isSpread, int partition, int partitions) {
+    return with(partition - LogKeys.shardPartition(runId, isSpread, 0, partitions), partitions);
   }
 
-  public boolean holds(int shard) {
-    return LogKeys.shardPartition(shard, partitions) == partition;
+  /** The shards that share a partition with this one. */
+  public static PartitionShards with(int shard, int partitions) {
+    return new PartitionShards(Math.floorMod(shard, partitions), partitions);
+  }
+
+  /** The shard at an index of {@link #of}. */
+  public int get(int index) {
+    return first + index * partitions;
   }
 
   /** The shards of this partition in ascending order, if there are {@code shards} in all. */
   public IntStream of(int shards) {
-    return IntStream.iterate(partition, k -> k < shards, k -> k + partitions);
+    return IntStream.range(0, count(shards)).map(this::get);
   }
 
   /** Number of shards in this partition, if there are {@code shards} in all. */
   public int count(int shards) {
-    return shards <= partition ? 0 : (shards - partition - 1) / partitions + 1;
+    return shards <= first ? 0 : (shards - first - 1) / partitions + 1;
   }
 
-  /** Number of partitions that hold shards of an update. These are always the first ones. */
+  /** Number of partitions that hold shards of an update. */
   public static int involved(int deltaShards, int importanceShards, int partitions) {
     return Math.min(partitions, Math.max(deltaShards, importanceShards));
   }

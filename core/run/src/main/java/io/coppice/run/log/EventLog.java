@@ -148,9 +148,11 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
     try (TransactionalWriter writer = writer(id)) {
       writer.begin();
       if (run.getModel() != null) {
+        RunDefinition planned = RunDefinition.of(run, 0);
         for (CheckpointShard shard : weights.apply(writer.partitions(Topic.MODELS))) {
           String key = LogKeys.checkpoint(id, shard.getShard());
-          writer.sendByShard(Topic.MODELS, serdes.checkpoints, key, shard.getShard(), shard);
+          writer.sendByShard(
+              planned, Topic.MODELS, serdes.checkpoints, key, shard.getShard(), shard);
         }
       }
       writer.sendByRun(Topic.RUNS, serdes.runs, id, run);
@@ -212,7 +214,9 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
    */
   public void checkNotArchived(RunDefinition run) {
     try (RecordSource source = Transport.of(cluster).source()) {
-      List<Place> first = Topic.ARCHIVED.stream().map(topic -> new Place(topic, 0)).toList();
+      int partition = run.partitionOf(0, source.partitions(Topic.UPDATES));
+      List<Place> first =
+          Topic.ARCHIVED.stream().map(topic -> new Place(topic, partition)).toList();
       if (source.offsets(first, RecordSource.START).values().stream()
           .allMatch(start -> start == 0)) {
         return;

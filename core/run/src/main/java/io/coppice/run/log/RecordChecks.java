@@ -161,7 +161,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
   }
 
   private void isInPartition(Entry entry, int shard) throws UnfitRecordException {
-    if (entry.partition() != LogKeys.shardPartition(shard, shardPartitions)) {
+    if (entry.partition() != run.partitionOf(shard, shardPartitions)) {
       throw misplaced(entry, "shard " + shard);
     }
   }

@@ -1,5 +1,6 @@
 package io.coppice.run.log;
 
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
@@ -92,8 +93,8 @@ public final class TransactionalWriter implements AutoCloseable {
 
   /** Adds a record of a topic by shard to the transaction. */
   public <T extends SpecificRecord> void sendByShard(
-      Topic topic, RecordSerde<T> serde, String key, int shard, T record) {
-    send(topic, LogKeys.shardPartition(shard, partitions(topic)), serde, key, record);
+      RunDefinition run, Topic topic, RecordSerde<T> serde, String key, int shard, T record) {
+    send(topic, run.partitionOf(shard, partitions(topic)), serde, key, record);
   }
 
   private <T extends SpecificRecord> void send(

@@ -23,7 +23,8 @@ import java.util.Optional;
  * @param shards in the order of the submission's digests
  * @param submission names them; signed, if the sender does
  */
-public record UpdateRecords(List<UpdateShard> shards, UpdateSubmitted submission) {
+public record UpdateRecords(
+    RunDefinition run, List<UpdateShard> shards, UpdateSubmitted submission) {
 
   /** Gives the bytes of a shard: {@code count} values of a vector, starting at {@code from}. */
   public interface Encoder {
@@ -59,7 +60,7 @@ public record UpdateRecords(List<UpdateShard> shards, UpdateSubmitted submission
       shard.setImportanceShards(shape.importanceShards());
       shard.setWeight(statement.getWeight());
     }
-    return new UpdateRecords(shards, statement);
+    return new UpdateRecords(run, shards, statement);
   }
 
   private static void cut(
@@ -96,6 +97,7 @@ public record UpdateRecords(List<UpdateShard> shards, UpdateSubmitted submission
     String runId = submission.getRunId();
     for (UpdateShard shard : shards) {
       writer.sendByShard(
+          run,
           Topic.UPDATES,
           serdes.updates,
           LogKeys.shard(runId, shard.getKind(), shard.getShard()),

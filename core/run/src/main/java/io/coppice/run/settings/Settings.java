@@ -714,7 +714,15 @@ public final class Settings {
               "shard-values",
               whole("a whole number from 1 to 4000000", 1, 4_000_000),
               65_536,
-              "Values per shard"));
+              "Values per shard. Runs with many agents get smaller shards, so that several aggregators sum them"));
+
+  public static final Setting<Boolean> SPREAD =
+      add(
+          Setting.of(
+              "spread",
+              choice(Map.of("true", true, "false", false)),
+              true,
+              "Whether the run's id chooses its partitions. Older partners need false"));
 
   public static final List<Setting<?>> ALL = List.copyOf(DECLARED);
 

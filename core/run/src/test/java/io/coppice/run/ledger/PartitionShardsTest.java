@@ -2,6 +2,7 @@ package io.coppice.run.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.schemas.LogKeys;
 import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -21,13 +22,18 @@ class PartitionShardsTest {
   }
 
   @Property
-  void countMatchesTheShards(
+  void findsTheShardsWhereTheirWriterPutsThem(
+      @ForAll String run,
+      @ForAll boolean isSpread,
       @ForAll @IntRange(max = 200) int shards,
       @ForAll @IntRange(max = 19) int partition,
       @ForAll @IntRange(min = 20, max = 30) int partitions) {
-    PartitionShards own = new PartitionShards(partition, partitions);
-    assertThat(own.of(shards).count()).isEqualTo(own.count(shards));
-    assertThat(own.of(shards).allMatch(own::holds)).isTrue();
+    assertThat(PartitionShards.in(run, isSpread, partition, partitions).of(shards))
+        .containsExactlyElementsOf(
+            IntStream.range(0, shards)
+                .filter(k -> LogKeys.shardPartition(run, isSpread, k, partitions) == partition)
+                .boxed()
+                .toList());
   }
 
   @Property

@@ -1,0 +1,42 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.SHARD_VALUES;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.Settings;
+
+/** Cuts a small network into several shards, so that several aggregators share its sums. */
+final class ShardDefaults {
+
+  /** Each shard costs the coordinator a check per update, and each agent a list of contributors. */
+  private static final int SHARDS = 8;
+
+  /** Below this, a record costs more than the sum of its values. */
+  private static final int MIN_VALUES = 7_680;
+
+  /** Encodings with few bits have a scale for each block. Whole blocks keep their results. */
+  private static final int BLOCK_VALUES = 256;
+
+  private static final int MIN_AGENTS = 5;
+
+  /** A smaller coalition has one aggregator, in its host, and its thin links count more. */
+  private static final int MIN_COALITION_AGENTS = 50;
+
+  private ShardDefaults() {}
+
+  static void choose(RunDraft draft) {
+    if (draft.facts().purpose() != Purpose.OPERATOR || draft.content(SHARD_VALUES).isPresent()) {
+      return;
+    }
+    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).before(Settings.SPREAD), 0);
+    int minAgents = draft.facts().members().isPresent() ? MIN_COALITION_AGENTS : MIN_AGENTS;
+    if (run.hasExactSums() || run.definition().getParticipation().getExpectedAgents() < minAgents) {
+      return;
+    }
+    int shards = Math.clamp(run.layout().size() / MIN_VALUES, 1, SHARDS);
+    int values = Math.ceilDiv(run.layout().size(), shards * BLOCK_VALUES) * BLOCK_VALUES;
+    if (shards > 1 && values < run.shards().valuesPerShard()) {
+      draft.choose(SHARD_VALUES, values, "several aggregators can share the sums of a round");
+    }
+  }
+}
