@@ -20,6 +20,7 @@ import io.coppice.console.serve.BrokerCommand;
 import io.coppice.console.serve.PageCommand;
 import io.coppice.console.serve.RegistryCommand;
 import io.coppice.console.serve.ServeCommand;
+import io.coppice.console.serve.WorkloadCommand;
 import io.coppice.console.tail.TailCommand;
 import io.coppice.keeper.KeeperProgram;
 import io.coppice.pruning.PruningProgram;
@@ -193,6 +194,7 @@ public final class Coppice implements Callable<Integer> {
             "Deploy separate services",
             List.of(
                 AggregatorProgram.class,
+                WorkloadCommand.class,
                 PruningProgram.class,
                 AgentProgram.class,
                 KeeperProgram.class,
