@@ -1,237 +1,175 @@
 package io.coppice.benchmarks;
 
-import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
+import io.coppice.aggregator.observe.AggregatorGroup;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
 import io.coppice.planner.Overrides;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.UpdateShape;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.log.UpdateRecords;
-import io.coppice.schemas.Basis;
-import io.coppice.schemas.ClusterConfig;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LogSerdes;
-import io.coppice.schemas.MaskOrigin;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.RoundClosed;
-import io.coppice.schemas.RoundOpened;
-import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TopicCatalogue.Sizing;
-import io.coppice.schemas.UpdateRejected;
-import io.coppice.schemas.UpdateSubmitted;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.coppice.schemas.TopicCatalogue;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.KeyPair;
 import java.time.Duration;
-import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.TimeUnit;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.stream.Collectors;
+import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.utils.Utils;
-import org.openjdk.jmh.annotations.Benchmark;
-import org.openjdk.jmh.annotations.BenchmarkMode;
-import org.openjdk.jmh.annotations.Fork;
-import org.openjdk.jmh.annotations.Level;
-import org.openjdk.jmh.annotations.Measurement;
-import org.openjdk.jmh.annotations.Mode;
-import org.openjdk.jmh.annotations.OutputTimeUnit;
-import org.openjdk.jmh.annotations.Param;
-import org.openjdk.jmh.annotations.Scope;
-import org.openjdk.jmh.annotations.Setup;
-import org.openjdk.jmh.annotations.State;
-import org.openjdk.jmh.annotations.TearDown;
-import org.openjdk.jmh.annotations.Warmup;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /**
- * An aggregator's part of a round: from the moment at which all updates become visible to the last
- * aggregate. The updates are dense and written before, so the aggregator has the machine for
- * itself.
+ * Measures how aggregators share the work, with a real broker. It reports the CPU time of each
+ * instance's stream thread, because the busiest one bounds the rate once each has a core.
  */
-@State(Scope.Benchmark)
-@BenchmarkMode(Mode.SingleShotTime)
-@OutputTimeUnit(TimeUnit.MILLISECONDS)
-@Fork(value = 1, jvmArgsAppend = "-XX:+UseSerialGC") // as in the image
-@Warmup(iterations = 5)
-@Measurement(iterations = 10)
-public class AggregationBenchmark {
+@Command(name = "aggregation", mixinStandardHelpOptions = true, showDefaultValues = true)
+public final class AggregationBenchmark implements Callable<Integer> {
 
-  @Param("conv2")
-  private String network;
+  @Option(names = "--network")
+  private String network = "lenet5";
 
-  @Param("10")
-  private int agents;
+  @Option(names = "--agents", split = ",", defaultValue = "1000", description = "Of each run.")
+  private List<Integer> agentCounts;
 
-  @Param("1")
-  private int threads;
+  @Option(names = "--instances", split = ",", defaultValue = "1,2,3,4")
+  private List<Integer> instanceCounts;
 
-  private final KeyPair keys = Signatures.newKeyPair();
+  @Option(names = "--runs", description = "Runs at the same time.")
+  private int runCount = 1;
 
-  private Path directory;
-  private EmbeddedCluster cluster;
-  private LogSerdes serdes;
-  private AggregatorService aggregator;
-  private RunDefinition run;
-  private TransactionalWriter writer;
-  private LogReader reader;
+  @Option(names = "--updates", description = "Measured in each case.")
+  private int updates = 5000;
 
-  private int round = -1;
-  private Basis basis;
-  private int aggregates;
+  @Option(names = "--warm-up", description = "Updates before the first case.")
+  private int warmUp = 15_000;
 
-  @Setup
-  public void start() throws IOException, InterruptedException {
-    directory = Files.createTempDirectory("coppice-benchmark-");
-    cluster = EmbeddedCluster.start(directory, 0, 0, Sizing.DEFAULT);
-    ClusterConfig config = cluster.config();
-    EventLog log = EventLog.of(config);
-    serdes = log.serdes();
-    aggregator = startAggregator(log, cluster.sizing(), directory, threads);
-    run = define(log, agents, "model.network=" + network, "rounds=10000", "encoding=float32");
-    basis = basis(run);
-    reader = new LogReader(config);
-    reader.followFromStart(Topic.ROUNDS);
-    reader.followFromStart(Topic.AGGREGATES);
-    writer = new TransactionalWriter(config, "agents", run.id(), Duration.ofMinutes(10));
-    writer.begin();
+  @Option(names = "--set", description = "Settings, such as privacy=true.")
+  private String[] settings = {};
 
-    for (int agent = 0; agent < agents; agent++) {
-      writer.sendJoin(serdes, "agent-" + agent, Signatures.encode(keys.getPublic()), _ -> {});
-    }
-    writer.commit();
+  /**
+   * @param cpuMillis per update, of each stream thread, the busiest first
+   * @param updatesPerSecond on this machine, from their commit to the last aggregate
+   */
+  record Result(List<Double> cpuMillis, double updatesPerSecond) {}
+
+  public static void main(String... args) {
+    System.exit(new CommandLine(new AggregationBenchmark()).execute(args));
   }
 
-  static AggregatorService startAggregator(
-      EventLog log, Sizing sizing, Path directory, int threads) {
-    AggregatorConfig config =
-        new AggregatorConfig(
-            log.cluster(),
-            "benchmark",
-            directory.resolve("streams"),
-            threads,
-            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
-            0,
-            Optional.empty());
-    var aggregator = new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry());
-    aggregator.start();
-    return aggregator;
-  }
-
-  /** Defines a dense run whose rounds wait for all agents, and publishes its mask. */
-  static RunDefinition define(EventLog log, int agents, String... settings)
-      throws InterruptedException {
-    Overrides draft = new Overrides().set("agents.deadline=1h").set("pruning.policy=none");
-    draft.set("agents.expected=" + agents).set("agents.quorum=" + agents);
-    List.of(settings).forEach(draft::set);
-    RunDefinition run =
-        log.define(draft.complete().setRunId("benchmark").setCreatedAt(Instant.now()).build());
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
-      writer.begin();
-      writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), fullMask(run));
-      writer.commit();
-    }
-    return run;
-  }
-
-  private static MaskPublished fullMask(RunDefinition run) {
-    Mask full = Mask.full(run.layout());
-    MaskPublished mask =
-        MaskPublished.newBuilder()
-            .setRunId(run.id())
-            .setVersion(0)
-            .setEffectiveRound(0)
-            .setOrigin(MaskOrigin.INITIAL)
-            .setLayers(LogTensors.toLog(full))
-            .setActiveParameters(full.activeParameters())
-            .setDensity(1)
-            .setDigest(ByteBuffer.allocate(0))
-            .build();
-    mask.setDigest(ContentDigest.of(mask));
-    return mask;
-  }
-
-  /** Writes all updates of the next round. They stay invisible until the commit. */
-  @Setup(Level.Iteration)
-  public void write() {
-    round++;
-    while (basis.getFirstRound() < round) {
-      poll();
-    }
-    aggregates = 0;
-    float[] delta = run.initialParameters();
-    writer.begin();
-    for (int agent = 0; agent < agents; agent++) {
-      update(run, basis, "agent-" + agent, delta, keys).send(writer, serdes);
-    }
-    writer.flush();
-  }
-
-  static UpdateRecords update(
-      RunDefinition run, Basis basis, String agent, float[] delta, KeyPair key) {
-    Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
-    UpdateSubmitted submission = submission(run, basis.getFirstRound(), agent);
-    submission.setBasis(basis);
-    return UpdateRecords.of(
-        run,
-        new UpdateShape(run.shards(), delta.length, 0),
-        submission,
-        (kind, shard, from, count) -> encoding.encode(delta, from, count),
-        Optional.of(key.getPrivate()));
-  }
-
-  static UpdateSubmitted submission(RunDefinition run, int round, String agent) {
-    return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(1).build();
-  }
-
-  @Benchmark
-  public void round() {
-    writer.commit();
-    while (aggregates < run.shards().count(run.layout().size())) {
-      poll();
-    }
-  }
-
-  private void poll() {
-    for (LogReader.Entry entry : reader.poll(Duration.ofMillis(20))) {
-      aggregates += entry.topic() == Topic.AGGREGATES ? 1 : 0;
-      follow(basis, entry, serdes);
-    }
-  }
-
-  /** The basis of updates before any round is open. */
-  static Basis basis(RunDefinition run) {
-    ByteBuffer none = ByteBuffer.allocate(0);
-    return new Basis(
-        ContentDigest.of(run.definition()), none, fullMask(run).getDigest(), none, -1, none);
-  }
-
-  /** Moves a basis to the round that is open after an entry. A rejection ends the benchmark. */
-  static void follow(Basis basis, LogReader.Entry entry, LogSerdes serdes) {
-    if (entry.topic() == Topic.ROUNDS) {
-      switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
-        case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());
-        case RoundClosed closed -> basis.setClosed(closed.getDigest());
-        case RoundOpened opened -> basis.setFirstRound(opened.getRound());
-        default -> {}
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    System.out.println("agents  instances  updates/s  CPU ms per update, by instance");
+    for (int agents : agentCounts) {
+      for (int instances : instanceCounts) {
+        Result result = measure(agents, instances);
+        System.out.printf(
+            Locale.ROOT, "%6d  %9d  %9.0f", agents, instances, result.updatesPerSecond());
+        result.cpuMillis().forEach(millis -> System.out.printf(Locale.ROOT, "  %.3f", millis));
+        System.out.println();
+        warmUp = 1;
       }
     }
+    return 0;
   }
 
-  @TearDown
-  public void stop() throws IOException {
-    reader.close();
-    writer.close();
-    aggregator.close();
-    cluster.close();
-    Utils.delete(directory.toFile());
+  Result measure(int agents, int instances) throws IOException, InterruptedException {
+    Path directory = Files.createTempDirectory("coppice-benchmark-");
+    List<AggregatorService> aggregators = new ArrayList<>();
+    List<GeneratedRun> runs = new ArrayList<>();
+    try (EmbeddedCluster cluster =
+            EmbeddedCluster.start(directory, 0, 0, TopicCatalogue.Sizing.DEFAULT);
+        LogReader reader = new LogReader(cluster.config())) {
+      EventLog log = EventLog.of(cluster.config());
+      try {
+        for (int i = 0; i < instances; i++) {
+          aggregators.add(
+              GeneratedRun.startAggregator(
+                  log, cluster.sizing(), directory.resolve("instance-" + i)));
+        }
+        awaitBalance(cluster, instances);
+        Overrides given =
+            GeneratedRun.settings(agents, settings)
+                .set("model.network=" + network)
+                .set("rounds=10000");
+        for (int i = 1; i <= runCount; i++) {
+          runs.add(new GeneratedRun(log, "run-" + i, given));
+        }
+        reader.followFromStart(Topic.ROUNDS);
+        reader.followFromStart(Topic.AGGREGATES);
+        return measure(runs, reader, agents * runCount);
+      } finally {
+        runs.forEach(GeneratedRun::close);
+        aggregators.forEach(AggregatorService::close);
+      }
+    } finally {
+      Utils.delete(directory.toFile());
+    }
+  }
+
+  private Result measure(List<GeneratedRun> runs, LogReader reader, int updatesPerRound) {
+    await(runs, reader);
+    play(runs, reader, Math.ceilDiv(warmUp, updatesPerRound));
+    Map<Thread, Long> before =
+        Thread.getAllStackTraces().keySet().stream()
+            .filter(thread -> thread.getName().matches("benchmark-.*-StreamThread-\\d+"))
+            .collect(Collectors.toMap(thread -> thread, AggregationBenchmark::cpuNanos));
+    int rounds = Math.ceilDiv(updates, updatesPerRound);
+    double seconds = play(runs, reader, rounds);
+    int count = rounds * updatesPerRound;
+    return new Result(
+        before.entrySet().stream()
+            .map(start -> (cpuNanos(start.getKey()) - start.getValue()) / 1e6 / count)
+            .sorted(Comparator.reverseOrder())
+            .toList(),
+        count / seconds);
+  }
+
+  private static long cpuNanos(Thread thread) {
+    if (!thread.isAlive()) {
+      throw new IllegalStateException(thread.getName() + " has failed.");
+    }
+    return ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.threadId());
+  }
+
+  /** Returns the seconds, without the time to write the updates. */
+  private static double play(List<GeneratedRun> runs, LogReader reader, int rounds) {
+    long nanos = 0;
+    for (int round = 0; round < rounds; round++) {
+      runs.forEach(GeneratedRun::write);
+      long start = System.nanoTime();
+      runs.forEach(GeneratedRun::commit);
+      await(runs, reader);
+      nanos += System.nanoTime() - start;
+    }
+    return nanos / 1e9;
+  }
+
+  private static void await(List<GeneratedRun> runs, LogReader reader) {
+    while (!runs.stream().allMatch(GeneratedRun::awaitsUpdates)) {
+      reader.poll(Duration.ofMillis(100)).forEach(entry -> runs.forEach(run -> run.read(entry)));
+    }
+  }
+
+  private static void awaitBalance(EmbeddedCluster cluster, int instances)
+      throws InterruptedException {
+    try (Admin admin = Admin.create(cluster.config().kafka())) {
+      while (AggregatorGroup.read(admin, cluster.config(), "benchmark").instances().stream()
+              .filter(instance -> !instance.shardPartitions().isEmpty())
+              .count()
+          < Math.min(instances, cluster.sizing().shardPartitions())) {
+        Thread.sleep(500);
+      }
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e);
+    }
   }
 }

@@ -78,7 +78,7 @@ public class KeeperBenchmark {
     for (int agent = 0; agent < AGENTS; agent++) {
       String id = LocalPartners.agentId(agent, AGENTS);
       Blinder blinder = new Blinder(run, published, 0, id);
-      UpdateSubmitted submission = AggregationBenchmark.submission(run, 0, id);
+      UpdateSubmitted submission = GeneratedRun.submission(run, 0, id);
       submission.setBlinding(new Blinding(ByteBuffer.allocate(32), blinder.encapsulations()));
       UpdateRecords records =
           UpdateRecords.of(

@@ -144,15 +144,17 @@ public final class RelayLoad {
     int rounds = size.rounds() / 2;
     // Each input has two parameters, which are two bytes each in an update.
     RunDefinition run =
-        AggregationBenchmark.define(
+        GeneratedRun.define(
             log,
-            agents,
-            "model.network=logistic",
-            "model.input=[250, " + size.kilobytes() + ", 1]",
-            "model.classes=2",
-            "encoding.delta=bfloat16",
-            "rounds=" + (2 * rounds + 1));
-    try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
+            "benchmark",
+            GeneratedRun.settings(
+                agents,
+                "model.network=logistic",
+                "model.input=[250, " + size.kilobytes() + ", 1]",
+                "model.classes=2",
+                "encoding.delta=bfloat16",
+                "rounds=" + (2 * rounds + 1)));
+    try (AggregatorService _ = GeneratedRun.startAggregator(log, SIZING, directory);
         LogReader reader = new LogReader(log.cluster())) {
 
       List<ClusterConfig> ways =
@@ -166,7 +168,7 @@ public final class RelayLoad {
         threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joining)));
       }
       reader.followFromStart(Topic.ROUNDS);
-      Basis basis = AggregationBenchmark.basis(run);
+      Basis basis = GeneratedRun.basis(run);
       awaitRound(reader, log.serdes(), basis, rounds);
       long begin = System.nanoTime();
       List<Duration> before = measured.stream().map(RelayLoad::cpuTime).toList();
@@ -243,7 +245,7 @@ public final class RelayLoad {
 
   private void takePart(RunDefinition run, String id, ClusterConfig way, Semaphore joining) {
     float[] delta = run.initialParameters();
-    Basis basis = AggregationBenchmark.basis(run);
+    Basis basis = GeneratedRun.basis(run);
     LogSerdes serdes = EventLog.of(way).serdes();
     try (LogReader reader = new LogReader(way);
         TransactionalWriter writer = new TransactionalWriter(way, id, run.id())) {
@@ -257,7 +259,7 @@ public final class RelayLoad {
       for (int round = 0; round < run.definition().getRounds(); round++) {
         awaitRound(reader, serdes, basis, round);
         writer.beginUpdate(round, () -> false);
-        AggregationBenchmark.update(run, basis, id, delta, key).send(writer, serdes);
+        GeneratedRun.update(run, basis, id, delta, key).send(writer, serdes);
         writer.commit();
       }
     } catch (RuntimeException e) {
@@ -272,7 +274,7 @@ public final class RelayLoad {
     while (failure == null) {
       reader
           .poll(Duration.ofMillis(200))
-          .forEach(entry -> AggregationBenchmark.follow(basis, entry, serdes));
+          .forEach(entry -> GeneratedRun.follow(basis, entry, serdes));
       if (basis.getFirstRound() >= round) {
         return;
       }

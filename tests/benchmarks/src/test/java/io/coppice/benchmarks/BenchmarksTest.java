@@ -8,6 +8,7 @@ import org.openjdk.jmh.annotations.Mode;
 import org.openjdk.jmh.runner.Runner;
 import org.openjdk.jmh.runner.RunnerException;
 import org.openjdk.jmh.runner.options.OptionsBuilder;
+import picocli.CommandLine;
 
 @Tag("slow")
 class BenchmarksTest {
@@ -19,7 +20,6 @@ class BenchmarksTest {
                     new OptionsBuilder()
                         .param("network", "lenet5")
                         .param("density", "0.1")
-                        .param("agents", "2")
                         .mode(Mode.SingleShotTime)
                         .warmupIterations(0)
                         .measurementIterations(1)
@@ -27,6 +27,15 @@ class BenchmarksTest {
                         .shouldFailOnError(true)
                         .build())
                 .run())
-        .hasSize(7);
+        .hasSize(6);
+  }
+
+  @Test
+  void measuresEachAggregatorOfAPrivateRun() throws Exception {
+    AggregationBenchmark benchmark =
+        CommandLine.populateCommand(
+            new AggregationBenchmark(), "--updates=6", "--warm-up=6", "--set=privacy=true");
+
+    assertThat(benchmark.measure(6, 2).cpuMillis()).hasSize(2).allMatch(millis -> millis > 0);
   }
 }

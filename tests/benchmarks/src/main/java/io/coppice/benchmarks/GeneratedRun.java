@@ -1,0 +1,258 @@
+package io.coppice.benchmarks;
+
+import io.coppice.aggregator.AggregatorConfig;
+import io.coppice.aggregator.AggregatorService;
+import io.coppice.learning.encoding.Encoding;
+import io.coppice.learning.model.Mask;
+import io.coppice.planner.Facts;
+import io.coppice.planner.LocalPartners;
+import io.coppice.planner.Overrides;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.log.UpdateRecords;
+import io.coppice.run.privacy.Blinder;
+import io.coppice.run.privacy.RunKeys;
+import io.coppice.run.privacy.Unblinder;
+import io.coppice.run.settings.Settings;
+import io.coppice.schemas.Basis;
+import io.coppice.schemas.Blinding;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/** Plays all agents and keepers of a run. Their updates are signed, but nobody has trained them. */
+final class GeneratedRun implements AutoCloseable {
+
+  private final KeyPair key = Signatures.newKeyPair();
+  private final Map<String, RunKeys> keepers = new HashMap<>();
+  private final Map<String, KeeperKeys> published = new HashMap<>();
+  private final Map<String, Blinding> blindings = new HashMap<>();
+  private final LogSerdes serdes;
+  private final RunDefinition run;
+  private final TransactionalWriter writer;
+  private final Basis basis;
+  private final List<String> agents;
+  private int missingAggregates;
+  private int round = -1;
+
+  /** Defines the run, and lets everybody join. */
+  GeneratedRun(EventLog log, String id, Overrides given) throws InterruptedException {
+    serdes = log.serdes();
+    run =
+        define(
+            log,
+            id,
+            given.get(Settings.PRIVACY).orElseThrow()
+                ? LocalPartners.join(given, _ -> key)
+                : given);
+    basis = basis(run);
+    int count = run.definition().getParticipation().getExpectedAgents();
+    agents = IntStream.range(0, count).mapToObj(a -> LocalPartners.agentId(a, count)).toList();
+    writer = new TransactionalWriter(log.cluster(), id, id, Duration.ofMinutes(10));
+    writer.begin();
+    ByteBuffer publicKey = Signatures.encode(key.getPublic());
+    agents.forEach(agent -> writer.sendJoin(serdes, agent, publicKey, _ -> {}));
+    for (String keeper : run.keepers()) {
+      keepers.put(keeper, RunKeys.create());
+      published.put(keeper, keepers.get(keeper).publish(run, keeper, key.getPrivate()));
+      writer.sendJoin(
+          serdes, keeper, publicKey, joined -> joined.setKeeperKeys(published.get(keeper)));
+    }
+    writer.commit();
+  }
+
+  /** Whether the last round has all its aggregates, and the next one is open. */
+  boolean awaitsUpdates() {
+    return missingAggregates == 0 && basis.getFirstRound() > round;
+  }
+
+  /** Writes all updates of the open round. They stay invisible until {@link #commit}. */
+  void write() {
+    round++;
+    missingAggregates = run.shards().count(run.layout().size());
+    float[] delta = run.initialParameters();
+    Map<Integer, ByteBuffer> shards = new HashMap<>();
+    Encoding encoding = LogTensors.encoding(run.encoding(ShardKind.DELTA));
+    writer.begin();
+    for (String agent : agents) {
+      UpdateSubmitted submission = submission(run, round, agent);
+      submission.setBasis(basis);
+      if (run.isPrivate()) {
+        Blinder blinder = new Blinder(run, published, round, agent);
+        submission.setBlinding(
+            new Blinding(ByteBuffer.allocate(ContentDigest.BYTES), blinder.encapsulations()));
+        blindings.put(agent, submission.getBlinding());
+        send(
+            submission,
+            (kind, shard, from, count) -> blinder.blind(kind, shard, delta, from, count));
+      } else {
+        send(
+            submission,
+            (_, shard, from, count) ->
+                shards.computeIfAbsent(shard, _ -> encoding.encode(delta, from, count)));
+      }
+    }
+    writer.flush();
+  }
+
+  void commit() {
+    writer.commit();
+  }
+
+  /** Takes a record of {@code rounds} or {@code aggregates}, of any run. */
+  void read(LogReader.Entry entry) {
+    if (!LogKeys.isOfRun(entry.key(), run.id())) {
+      return;
+    }
+    follow(basis, entry, serdes);
+    if (entry.topic() == Topic.AGGREGATES) {
+      missingAggregates--;
+    } else if (serdes.rounds.deserialize("", entry.value()).getEvent()
+        instanceof ContributorsNamed named) {
+      unblind(ContentDigest.of(run.id(), named));
+    }
+  }
+
+  private void unblind(ByteBuffer list) {
+    writer.begin();
+    for (String keeper : run.keepers()) {
+      var unblinder =
+          new Unblinder(run, round, keeper, keepers.get(keeper), published.get(keeper), list);
+      int own = run.keepers().indexOf(keeper);
+      blindings.forEach(
+          (agent, blinding) -> unblinder.add(agent, blinding.getEncapsulations().get(own)));
+      UpdateSubmitted submission = submission(run, round, keeper);
+      submission.setUnblinds(list);
+      send(submission, (kind, shard, _, count) -> unblinder.part(kind, shard, count));
+    }
+    writer.commit();
+  }
+
+  private void send(UpdateSubmitted submission, UpdateRecords.Encoder encoder) {
+    UpdateShape shape = new UpdateShape(run.shards(), run.layout().size(), 0);
+    UpdateRecords.of(run, shape, submission, encoder, Optional.of(key.getPrivate()))
+        .send(writer, serdes);
+  }
+
+  @Override
+  public void close() {
+    writer.close();
+  }
+
+  static AggregatorService startAggregator(EventLog log, Sizing sizing, Path directory) {
+    AggregatorConfig config =
+        new AggregatorConfig(
+            log.cluster(),
+            "benchmark",
+            directory.resolve("streams"),
+            1,
+            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
+            0,
+            Optional.empty());
+    var aggregator = new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry());
+    aggregator.start();
+    return aggregator;
+  }
+
+  /** The settings of a dense, open run whose rounds wait for all agents. */
+  static Overrides settings(int agents, String... more) {
+    Overrides given =
+        new Overrides().set("agents.deadline=1h").set("pruning.policy=none").set("privacy=false");
+    given.set("agents.expected=" + agents).set("agents.quorum=" + agents);
+    List.of(more).forEach(given::set);
+    return given;
+  }
+
+  /** Defines a run as an operator would, and publishes its mask. */
+  static RunDefinition define(EventLog log, String id, Overrides given)
+      throws InterruptedException {
+    RunDefinition run = log.define(RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
+    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
+      writer.begin();
+      writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), fullMask(run));
+      writer.commit();
+    }
+    return run;
+  }
+
+  private static MaskPublished fullMask(RunDefinition run) {
+    Mask full = Mask.full(run.layout());
+    MaskPublished mask =
+        MaskPublished.newBuilder()
+            .setRunId(run.id())
+            .setVersion(0)
+            .setEffectiveRound(0)
+            .setOrigin(MaskOrigin.INITIAL)
+            .setLayers(LogTensors.toLog(full))
+            .setActiveParameters(full.activeParameters())
+            .setDensity(1)
+            .setDigest(ByteBuffer.allocate(0))
+            .build();
+    mask.setDigest(ContentDigest.of(mask));
+    return mask;
+  }
+
+  static UpdateRecords update(
+      RunDefinition run, Basis basis, String agent, float[] delta, KeyPair key) {
+    Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
+    UpdateSubmitted submission = submission(run, basis.getFirstRound(), agent);
+    submission.setBasis(basis);
+    return UpdateRecords.of(
+        run,
+        new UpdateShape(run.shards(), delta.length, 0),
+        submission,
+        (kind, shard, from, count) -> encoding.encode(delta, from, count),
+        Optional.of(key.getPrivate()));
+  }
+
+  static UpdateSubmitted submission(RunDefinition run, int round, String agent) {
+    return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(1).build();
+  }
+
+  /** The basis of updates before any round is open. */
+  static Basis basis(RunDefinition run) {
+    ByteBuffer none = ByteBuffer.allocate(0);
+    return new Basis(
+        ContentDigest.of(run.definition()), none, fullMask(run).getDigest(), none, -1, none);
+  }
+
+  /** Moves a basis to the round that is open after an entry. A rejection ends the benchmark. */
+  static void follow(Basis basis, LogReader.Entry entry, LogSerdes serdes) {
+    if (entry.topic() == Topic.ROUNDS) {
+      switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
+        case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());
+        case RoundClosed closed -> basis.setClosed(closed.getDigest());
+        case RoundOpened opened -> basis.setFirstRound(opened.getRound());
+        default -> {}
+      }
+    }
+  }
+}
