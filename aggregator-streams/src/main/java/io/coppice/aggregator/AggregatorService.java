@@ -52,6 +52,9 @@ public final class AggregatorService implements Service {
 
   private static final int FETCH_BYTES = 8 << 20;
 
+  /** The coordinator changes an entry several times per update. Only the last value is written. */
+  private static final long CACHE_BYTES = 4 << 20;
+
   /** With Kafka's default of 45 s, a dead instance would stop its runs for that long. */
   private static final Duration SESSION_TIMEOUT = Duration.ofSeconds(10);
 
@@ -143,7 +146,7 @@ public final class AggregatorService implements Service {
     settings.putIfAbsent(
         StreamsConfig.PROBING_REBALANCE_INTERVAL_MS_CONFIG, WARM_UP_PROBE.toMillis());
     settings.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, -1); // the broker's default
-    settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0L);
+    settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, CACHE_BYTES);
     settings.put(StreamsConfig.ROCKSDB_CONFIG_SETTER_CLASS_CONFIG, SmallRocksDb.class);
     settings.put(StreamsConfig.BUFFERED_RECORDS_PER_PARTITION_CONFIG, BUFFERED_RECORDS);
     settings.put(

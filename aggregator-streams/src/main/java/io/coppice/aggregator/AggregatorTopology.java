@@ -91,7 +91,7 @@ public final class AggregatorTopology {
             "round-coordinator",
             () -> new RoundCoordinator(serdes, prefix, partitions, telemetry),
             "run-inputs")
-        .addStateStore(store(RoundCoordinator.STORE), "round-coordinator");
+        .addStateStore(store(RoundCoordinator.STORE).withCachingEnabled(), "round-coordinator");
     Sinks rounds = new Sinks(topology, prefix, "round-coordinator");
     rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
     rounds.add(RoundCoordinator.CLOSES, Topic.CLOSES, serdes.closes, toAllPartitions());
@@ -104,7 +104,7 @@ public final class AggregatorTopology {
     return topics.stream().map(topic -> topic.name(prefix)).toArray(String[]::new);
   }
 
-  /** A state store on disk, with a changelog and without a cache. */
+  /** A state store on disk, with a changelog. */
   private static StoreBuilder<?> store(String name) {
     return Stores.keyValueStoreBuilder(
         Stores.persistentKeyValueStore(name), Serdes.String(), Serdes.ByteArray());

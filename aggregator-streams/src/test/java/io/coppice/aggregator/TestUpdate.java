@@ -61,7 +61,8 @@ public final class TestUpdate {
                 weight,
                 TensorEncoding.FLOAT32,
                 count,
-                Encoding.FLOAT32.encode(values, SHARDS.from(k), count)));
+                Encoding.FLOAT32.encode(values, SHARDS.from(k), count),
+                null));
       }
     }
     List<ShardDigest> digests =

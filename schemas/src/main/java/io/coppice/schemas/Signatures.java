@@ -14,6 +14,8 @@ import java.security.interfaces.EdECKey;
 import java.security.interfaces.EdECPrivateKey;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
+import java.util.Arrays;
+import java.util.HexFormat;
 import org.apache.kafka.common.cache.Cache;
 import org.apache.kafka.common.cache.LRUCache;
 import org.apache.kafka.common.cache.SynchronizedCache;
@@ -30,6 +32,9 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519;
 public final class Signatures {
 
   private static final String ALGORITHM = "Ed25519";
+
+  /** What precedes the 32 bytes of a public key in DER (RFC 8410). */
+  private static final byte[] DER_PREFIX = HexFormat.of().parseHex("302a300506032b6570032100");
 
   /**
    * Digests of the latest signatures that were valid, each with its message and key. A partner
@@ -95,6 +100,28 @@ public final class Signatures {
     byte[] signature = new byte[Ed25519.SIGNATURE_SIZE];
     Ed25519.sign(secret.getBytes().orElseThrow(), 0, message, 0, message.length, signature, 0);
     return ByteBuffer.wrap(signature);
+  }
+
+  /**
+   * A submission's signature for one of its shards, with the public part of the key that has made
+   * it.
+   */
+  public static SignatureCopy copy(UpdateSubmitted signed, PrivateKey key) {
+    byte[] der = Arrays.copyOf(DER_PREFIX, DER_PREFIX.length + Ed25519.PUBLIC_KEY_SIZE);
+    Ed25519.generatePublicKey(
+        ((EdECPrivateKey) key).getBytes().orElseThrow(), 0, der, DER_PREFIX.length);
+    return new SignatureCopy(ByteBuffer.wrap(der), signed.getSignature());
+  }
+
+  /** Whether a shard has a copy of a signature that is not valid for its submission and key. */
+  public static boolean hasWrongCopy(UpdateShard shard) {
+    SignatureCopy copy = shard.getSigned();
+    try {
+      return copy != null
+          && !isSigned(shard.getSubmission(), copy.getSignature(), publicKey(copy.getPublicKey()));
+    } catch (IllegalArgumentException _) {
+      return true; // not a key
+    }
   }
 
   private static boolean isEd25519(Key key) {

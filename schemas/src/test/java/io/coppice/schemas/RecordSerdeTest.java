@@ -201,7 +201,20 @@ class RecordSerdeTest {
 
   private static UpdateShard shard(ByteBuffer values) {
     return new UpdateShard(
-        "r", 0, "a", digest(), 0, ShardKind.DELTA, 0, 1, 0, 1L, TensorEncoding.FLOAT32, 0, values);
+        "r",
+        0,
+        "a",
+        digest(),
+        0,
+        ShardKind.DELTA,
+        0,
+        1,
+        0,
+        1L,
+        TensorEncoding.FLOAT32,
+        0,
+        values,
+        null);
   }
 
   private static ByteBuffer digest() {

@@ -294,9 +294,10 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
 
   private void save(RunCoordinator run, long at) {
     String runId = run.state().run().id();
-    store.progress().put(runId, run.state().progress());
+    if (store.save(runId, run.state().progress())) {
+      meters.progressed(runId, run.state().progress());
+    }
     setAlarm(runId, run.state().progress(), at);
-    meters.progressed(runId, run.state().progress());
     if (run.state().phase() == Phase.FINISHED) {
       runs.remove(runId);
     }

@@ -16,6 +16,7 @@ import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.Outliers;
 import io.coppice.run.ledger.Participant;
+import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.PrunerChoice;
 import io.coppice.run.ledger.RunProgress;
@@ -45,6 +46,7 @@ import io.coppice.schemas.RunCommands;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.SignatureCopy;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateRejected;
@@ -52,6 +54,7 @@ import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
@@ -83,6 +86,10 @@ import org.slf4j.event.Level;
  * An update is admitted when its signed submission agrees with the checks of all partitions that
  * have a shard of it. Both have the submission's digest, so several attempts of an agent are never
  * mixed.
+ *
+ * In a large round, a shard aggregator checks the signature. So the submission is deferred until
+ * its checks are there, its agent sends another, or the deadline passes. It is stored meanwhile,
+ * but its participant is still ASKED, because it may be forged.
  *
  * All times are timestamps of records.
  */
@@ -167,6 +174,9 @@ final class RunCoordinator {
       return;
     }
     if (progress.getDeadlineAt() != null && at >= progress.getDeadlineAt()) {
+      if (!progress.getDue()) {
+        List.copyOf(submissions.keySet()).forEach(agentId -> takeDeferred(agentId, at));
+      }
       progress.setDue(true);
     }
     switch (state.phase()) {
@@ -535,11 +545,59 @@ final class RunCoordinator {
   void submit(UpdateSubmitted submission, long at) throws UnusableRecordException {
     String agentId = submission.getAgentId();
     throwIf(Fault.ofName("Agent id", agentId));
+    takeDeferred(agentId, at);
+    boolean mayWait =
+        run.hasLargeRounds()
+            && state.phase() == Phase.ROUND_OPEN
+            && !isBeforeRounds()
+            && !state.progress().getDue()
+            && submission.getRound() == state.round()
+            && isAsked(agentId);
+    if (mayWait && !isChecked(agentId, ContentDigest.of(submission))) {
+      submissions.put(agentId, submission);
+    } else {
+      take(submission, at);
+    }
+  }
+
+  private boolean isAsked(String agentId) {
+    Participant participant = state.participants().get(agentId);
+    return participant != null && participant.getStatus() == Status.ASKED;
+  }
+
+  private void takeDeferred(String agentId, long at) {
+    if (isAsked(agentId) && submissions.containsKey(agentId)) {
+      take(submissions.remove(agentId), at);
+    }
+  }
+
+  /** Whether no further check is needed for a verdict. */
+  private boolean isChecked(String agentId, ByteBuffer submission) {
+    Collection<UpdateChecked> found = checksOf(agentId, submission).values();
+    return found.stream()
+        .anyMatch(
+            check ->
+                check.getFault() != null
+                    || found.size()
+                        >= PartitionShards.involved(
+                            check.getDeltaShards(), check.getImportanceShards(), shardPartitions));
+  }
+
+  private boolean isSigned(UpdateSubmitted submission, ByteBuffer digest, ByteBuffer key) {
+    SignatureCopy wanted = new SignatureCopy(key, submission.getSignature());
+    return checksOf(submission.getAgentId(), digest).values().stream()
+            .anyMatch(check -> wanted.equals(check.getSigned()))
+        || Signatures.isSignedBy(submission, key);
+  }
+
+  private void take(UpdateSubmitted submission, long at) {
+    String agentId = submission.getAgentId();
+    ByteBuffer digest = ContentDigest.of(submission);
     Agent agent = state.sender(agentId).orElse(null);
     Optional<Fault> fault =
         agent == null
             ? fault(RejectReason.NOT_A_PARTICIPANT, "The agent has not joined.")
-            : !Signatures.isSignedBy(submission, agent.getPublicKey())
+            : !isSigned(submission, digest, agent.getPublicKey())
                 ? fault(
                     RejectReason.BAD_SIGNATURE,
                     "The submission is not signed with the agent's key.")
@@ -569,17 +627,19 @@ final class RunCoordinator {
       reject(submission, wrong.get(), at);
       return;
     }
-    submissions.put(agentId, submission);
     Blinding blinding = submission.getBlinding();
     state.report(
         agentId,
         new Participant(
             Status.PENDING,
-            ContentDigest.of(submission),
+            digest,
             submission.getWeight(),
             blinding != null ? blinding.getStart() : basis != null ? basis.getDeltas() : NONE,
             0.0));
     judge(submission, admission, at);
+    if (state.participants().get(agentId).getStatus() == Status.PENDING) {
+      submissions.put(agentId, submission);
+    }
   }
 
   /** Checks round and participant, and that the agent has no admitted or identical update. */
@@ -626,7 +686,14 @@ final class RunCoordinator {
     if (participant.getStatus() == Status.PENDING
         && participant.getSubmission().equals(check.getSubmission())) {
       judge(submissions.get(agentId), admission(), at);
+    } else if (isChecked(agentId, check.getSubmission())) {
+      takeDeferred(agentId, at);
     }
+  }
+
+  private Map<String, UpdateChecked> checksOf(String agentId, ByteBuffer submission) {
+    String attempt = attempt(agentId, submission);
+    return checks.subMap(attempt, attempt + "~");
   }
 
   private static String attempt(String agentId, ByteBuffer submission) {
@@ -640,8 +707,8 @@ final class RunCoordinator {
   private void judge(UpdateSubmitted submission, Admission admission, long at) {
     String agentId = submission.getAgentId();
     Participant participant = state.participants().get(agentId);
-    String attempt = attempt(agentId, participant.getSubmission());
-    List<UpdateChecked> found = List.copyOf(checks.subMap(attempt, attempt + "~").values());
+    List<UpdateChecked> found =
+        List.copyOf(checksOf(agentId, participant.getSubmission()).values());
     for (UpdateChecked check : found) {
       Optional<Fault> fault = admission.disagreement(submission, check, shardPartitions);
       if (fault.isPresent()) {
@@ -669,9 +736,8 @@ final class RunCoordinator {
   }
 
   private void forgetAttempt(String agentId, ByteBuffer submission) {
-    String attempt = attempt(agentId, submission);
     submissions.remove(agentId);
-    List.copyOf(checks.subMap(attempt, attempt + "~").keySet()).forEach(checks::remove);
+    List.copyOf(checksOf(agentId, submission).keySet()).forEach(checks::remove);
   }
 
   private void reject(UpdateSubmitted submission, Fault fault, long at) {

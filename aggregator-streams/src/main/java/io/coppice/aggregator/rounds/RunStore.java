@@ -50,23 +50,27 @@ final class RunStore {
 
     @Override
     public V put(String key, V value) {
-      byte[] bytes = StateCodec.encode(encoder, value);
-      if (!Arrays.equals(bytes, store.get(prefix + key))) {
-        store.put(prefix + key, bytes);
-      }
+      store.put(prefix + key, StateCodec.encode(encoder, value));
       return super.put(key, value);
     }
 
     @Override
     public V remove(Object key) {
-      store.delete(prefix + key);
+      if (containsKey(key)) {
+        delete(key);
+      }
       return super.remove(key);
     }
 
     @Override
     public void clear() {
-      keySet().forEach(key -> store.delete(prefix + key));
+      keySet().forEach(this::delete);
       super.clear();
+    }
+
+    /** The store's own method would first read the old value. */
+    private void delete(Object key) {
+      store.put(prefix + key, null);
     }
   }
 
@@ -100,6 +104,19 @@ final class RunStore {
 
   Table<RunProgress> progress() {
     return progress;
+  }
+
+  /**
+   * Stores a run's progress, and returns whether it has changed. Most records leave it as it is.
+   */
+  boolean save(String runId, RunProgress now) {
+    boolean isNew =
+        !Arrays.equals(
+            StateCodec.encode(progress.encoder, now), store.get(progress.prefix + runId));
+    if (isNew) {
+      progress.put(runId, now);
+    }
+    return isNew;
   }
 
   Optional<TrainingRun> definition(String runId) {

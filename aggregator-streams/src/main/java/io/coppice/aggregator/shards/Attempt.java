@@ -4,6 +4,7 @@ import io.coppice.aggregator.state.Reference;
 import io.coppice.run.ledger.PartitionShards;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.SignatureCopy;
 import io.coppice.schemas.TensorEncoding;
 import java.util.List;
 import java.util.NavigableMap;
@@ -17,6 +18,9 @@ final class Attempt {
   private final int expectedShards;
   private final NavigableMap<ShardId, Summand> summands = new TreeMap<>();
   private int int16Shards;
+
+  /** Lost in a restart; the coordinator then checks the signature itself. */
+  private SignatureCopy signature;
 
   /**
    * @param first the shard that came first, which says what the update has
@@ -45,6 +49,14 @@ final class Attempt {
   void add(Summand summand, TensorEncoding encoding) {
     summands.put(summand.shard(), summand);
     int16Shards += encoding == TensorEncoding.INT16 ? 1 : 0;
+  }
+
+  void addValid(SignatureCopy copy) {
+    signature = copy;
+  }
+
+  Optional<SignatureCopy> signature() {
+    return Optional.ofNullable(signature);
   }
 
   int int16Shards() {

@@ -54,7 +54,7 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
         store.prefixScan(prefix(round), new StringSerializer())) {
       entries.forEachRemaining(entry -> keys.add(entry.key));
     }
-    keys.forEach(store::delete);
+    keys.forEach(key -> store.put(key, null)); // delete() would first read the old value
   }
 
   /** The last closed round of a run. */

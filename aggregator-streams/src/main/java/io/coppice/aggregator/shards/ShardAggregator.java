@@ -208,6 +208,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     boolean repeated = attempt.has(summand.shard());
     if (!repeated) {
       references.put(summand);
+      Optional.ofNullable(shard.getSigned()).ifPresent(attempt::addValid);
       round.accumulate(summand, values, room - valuesOnHeap());
       meters.taken(shard.getRunId(), message.value().length);
       meters.onHeap(openRounds.size(), valuesOnHeap());
@@ -297,7 +298,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             ShardValues.isBlinded(shard.getEncoding()),
             complete.map(Attempt::squares).orElse(0.0),
             ShardValues.isExact(shard),
-            complete.map(Attempt::int16Shards).orElse(0));
+            complete.map(Attempt::int16Shards).orElse(0),
+            complete.flatMap(Attempt::signature).orElse(null));
     context.forward(
         new Record<>(shard.getRunId().getBytes(UTF_8), checked, message.timestamp()), CHECKS);
   }

@@ -14,6 +14,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
@@ -130,6 +131,9 @@ public final class ShardChecks {
     if (shard.getWeight() < 1) {
       return fault(
           RejectReason.BAD_WEIGHT, "The weight must be at least 1, not %d.", shard.getWeight());
+    }
+    if (Signatures.hasWrongCopy(shard)) {
+      return fault(RejectReason.MALFORMED, "The shard's copy of the signature is not valid.");
     }
     return encoded(shard);
   }

@@ -590,7 +590,8 @@ class RoundCoordinatorTest {
             false,
             0.0,
             false,
-            0));
+            0,
+            null));
   }
 
   private <T extends SpecificRecord> void send(Topic topic, RecordSerde<T> serde, T record) {

@@ -123,8 +123,21 @@ class ShardAggregatorTest {
   }
 
   @Test
+  void takesTheShardsOfASpreadRun() {
+    TestUpdate update = update("a", 0, 20, values(1));
+    update.shards.stream()
+        .filter(
+            shard -> LogKeys.shardPartition(RUN, true, shard.getShard(), PARTITIONS) == PARTITION)
+        .forEach(this::send);
+
+    assertThat(task.forwarded(UpdateChecked.class).getFirst().getShards())
+        .extracting(ShardDigest::getShard)
+        .containsExactly(2, 5);
+  }
+
+  @Test
   void rejectsShardsInTheWrongPartition() {
-    send(update("a", 0, 20, values(1)).shards.get(2));
+    send(update("a", 0, 20, values(1)).shards.getFirst());
     assertThat(task.forwarded(RejectedRecord.class).getFirst().getReason())
         .isEqualTo(RejectReason.MALFORMED);
     assertThat(task.forwarded(UpdateChecked.class).getFirst().getFault())

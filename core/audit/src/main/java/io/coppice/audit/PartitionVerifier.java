@@ -14,6 +14,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
@@ -299,6 +300,9 @@ final class PartitionVerifier implements AutoCloseable {
           aggregate.getShard(),
           aggregate.getRound(),
           summand.into().record.position());
+    }
+    if (Signatures.hasWrongCopy(update)) {
+      throw Violation.at(record, "signed", "The copy of the signature is not valid.");
     }
     Encoding encoding = LogTensors.encoding(update.getEncoding());
     TensorEncoding due = run.encoding(aggregate.getKind());

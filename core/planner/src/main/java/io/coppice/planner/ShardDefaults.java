@@ -8,8 +8,11 @@ import io.coppice.run.settings.Settings;
 /** Cuts a small network into several shards, so that several aggregators share its sums. */
 final class ShardDefaults {
 
-  /** Each shard costs the coordinator a check per update, and each agent a list of contributors. */
+  /** Enough that several remain when pruning has removed most values. */
   private static final int SHARDS = 8;
+
+  /** Each shard costs the coordinator a check per update, and each agent a list of contributors. */
+  private static final int SHARDS_OF_LARGE_ROUNDS = 4;
 
   /** Below this, a record costs more than the sum of its values. */
   private static final int MIN_VALUES = 7_680;
@@ -19,9 +22,6 @@ final class ShardDefaults {
 
   private static final int MIN_AGENTS = 5;
 
-  /** A smaller coalition has one aggregator, in its host, and its thin links count more. */
-  private static final int MIN_COALITION_AGENTS = 50;
-
   private ShardDefaults() {}
 
   static void choose(RunDraft draft) {
@@ -29,11 +29,18 @@ final class ShardDefaults {
       return;
     }
     RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).before(Settings.SPREAD), 0);
-    int minAgents = draft.facts().members().isPresent() ? MIN_COALITION_AGENTS : MIN_AGENTS;
-    if (run.hasExactSums() || run.definition().getParticipation().getExpectedAgents() < minAgents) {
+    // A small coalition has one aggregator, in its host, and its thin links count more.
+    boolean isCluster =
+        draft.facts().members().isEmpty()
+            && run.definition().getParticipation().getExpectedAgents() >= MIN_AGENTS;
+    if (run.hasExactSums() || !(isCluster || run.hasLargeRounds())) {
       return;
     }
-    int shards = Math.clamp(run.layout().size() / MIN_VALUES, 1, SHARDS);
+    int shards =
+        Math.clamp(
+            run.layout().size() / MIN_VALUES,
+            1,
+            run.hasLargeRounds() ? SHARDS_OF_LARGE_ROUNDS : SHARDS);
     int values = Math.ceilDiv(run.layout().size(), shards * BLOCK_VALUES) * BLOCK_VALUES;
     if (shards > 1 && values < run.shards().valuesPerShard()) {
       draft.choose(SHARD_VALUES, values, "several aggregators can share the sums of a round");

@@ -31,6 +31,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.Participation;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RoundOpened;
@@ -70,6 +71,8 @@ public record RunDefinition(
     ParameterLayout layout) {
 
   public static final int INITIAL_PRUNING_ROUND = -1;
+
+  private static final int LARGE_ROUND_AGENTS = 50;
 
   /** Agents plan to be done after this share of a deadline. The rest is for surprises. */
   public static final double WORKING_SHARE = 0.75;
@@ -483,6 +486,15 @@ public record RunDefinition(
 
   public Shards shards() {
     return new Shards(definition.getShardValues());
+  }
+
+  /**
+   * Whether rounds ask so many agents that one coordinator should not check all their signatures.
+   */
+  public boolean hasLargeRounds() {
+    Participation agents = definition.getParticipation();
+    return Objects.requireNonNullElse(agents.getParticipants(), agents.getExpectedAgents())
+        >= LARGE_ROUND_AGENTS;
   }
 
   /** Where a shard is in a topic by shard with so many partitions. */

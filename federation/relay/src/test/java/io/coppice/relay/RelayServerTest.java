@@ -636,7 +636,8 @@ class RelayServerTest {
             1L,
             TensorEncoding.FLOAT32,
             bytes / 4,
-            ByteBuffer.allocate(bytes));
+            ByteBuffer.allocate(bytes),
+            null);
     return new Written(
         new Place(Topic.UPDATES, 1),
         LogKeys.shard(run.id(), ShardKind.DELTA, 1),

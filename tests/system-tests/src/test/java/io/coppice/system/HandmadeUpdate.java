@@ -126,6 +126,9 @@ public final class HandmadeUpdate {
     submission.setSignature(Signatures.sign(submission, key));
     ByteBuffer digest = ContentDigest.of(submission);
     shards.forEach(shard -> shard.setSubmission(digest));
+    if (run.hasLargeRounds()) {
+      shards.getFirst().setSigned(Signatures.copy(submission, key));
+    }
     return this;
   }
 

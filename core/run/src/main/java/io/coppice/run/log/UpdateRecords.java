@@ -60,6 +60,10 @@ public record UpdateRecords(
       shard.setImportanceShards(shape.importanceShards());
       shard.setWeight(statement.getWeight());
     }
+    if (key.isPresent() && run.hasLargeRounds()) {
+      int chosen = Math.floorMod(digest.getInt(0), shape.deltaShards());
+      shards.get(chosen).setSigned(Signatures.copy(statement, key.get()));
+    }
     return new UpdateRecords(run, shards, statement);
   }
 

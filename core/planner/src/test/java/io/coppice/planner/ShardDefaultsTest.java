@@ -1,0 +1,41 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.TrainingRun;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ShardDefaultsTest {
+
+  private static TrainingRun plan(int agents, String setting) {
+    Overrides given =
+        new Overrides().set("privacy=false").set("agents.expected=" + agents).set(setting);
+    return RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named("run");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "3, model.network=lenet5, 1",
+    "6, model.network=lenet5, 8",
+    "1000, model.network=lenet5, 4",
+    "1000, model.network=logistic, 1",
+    "1000, model.network=conv2, 100"
+  })
+  void cutsOnlyWhatIsWorthSharing(int agents, String network, int shards) {
+    RunDefinition run = RunDefinition.of(plan(agents, network), 0);
+    assertThat(run.shards().count(run.layout().size())).isEqualTo(shards);
+  }
+
+  @Test
+  void theSameCommandStillFindsARunThatWasNotSpread() {
+    TrainingRun planned = plan(6, "model.network=lenet5");
+    TrainingRun older =
+        TrainingRun.newBuilder(planned).setSpread(false).setShardValues(65_536).build();
+
+    assertThat(planned.getSpread()).isTrue();
+    assertThat(SettingsText.difference(older, planned)).isEmpty();
+  }
+}
