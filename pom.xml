@@ -37,6 +37,7 @@
     <module>federation/embedded</module>
     <module>aggregator-streams</module>
     <module>core/service-common</module>
+    <module>core/service-micronaut</module>
     <module>federation/relay</module>
     <module>pruning-service</module>
     <module>edge-agent</module>
@@ -204,6 +205,11 @@
       <dependency>
         <groupId>io.coppice</groupId>
         <artifactId>coppice-service-common</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-service-micronaut</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

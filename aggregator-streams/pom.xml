@@ -23,7 +23,7 @@
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-service-common</artifactId>
+      <artifactId>coppice-service-micronaut</artifactId>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>

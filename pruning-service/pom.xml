@@ -19,7 +19,7 @@
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-service-common</artifactId>
+      <artifactId>coppice-service-micronaut</artifactId>
     </dependency>
     <!-- Computes dense linear layers when models are evaluated. 'coppice predict' gets it from here, too. -->
     <dependency>

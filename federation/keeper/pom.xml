@@ -11,7 +11,7 @@
   </parent>
   <artifactId>coppice-keeper</artifactId>
   <name>Coppice: keeper</name>
-  <description>Micronaut service: unblinds the sums of private runs.</description>
+  <description>Unblinds the sums of private runs.</description>
 
   <dependencies>
     <dependency>

@@ -25,12 +25,12 @@ registry:
 # Each program takes half of its memory limit or a little more as heap: docs/operations.md, "Sizing".
 aggregator:
   replicas: 1             # null leaves the number to an autoscaler
-  resources: {requests: {cpu: 100m}, limits: {memory: 640Mi}}
+  resources: {requests: {cpu: 100m}, limits: {memory: 768Mi}}
 
 pruningService:
   testData: ""            # the name of a claim with test data. Empty: none, or the digits in a trial
   testDataPath: ""        # a file or directory in that claim. Empty: all of it
-  resources: {requests: {cpu: 100m}, limits: {memory: 512Mi}}
+  resources: {requests: {cpu: 100m}, limits: {memory: 640Mi}}
 
 # Lets partners elsewhere take part.
 relay:

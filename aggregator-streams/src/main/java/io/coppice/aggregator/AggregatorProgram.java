@@ -4,8 +4,8 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
-import io.coppice.service.Program;
 import io.coppice.service.TopicOptions;
+import io.coppice.service.micronaut.MicronautProgram;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 
 /** {@code coppice aggregator}. */
 @Command(name = "aggregator", mixinStandardHelpOptions = true, sortOptions = false)
-public final class AggregatorProgram extends Program {
+public final class AggregatorProgram extends MicronautProgram {
 
   @Option(names = "--application-id", paramLabel = "ID")
   private String applicationId;

@@ -6,7 +6,7 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
-import io.coppice.service.Program;
+import io.coppice.service.micronaut.MicronautProgram;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
 
 /** {@code coppice pruning-service}. */
 @Command(name = "pruning-service", mixinStandardHelpOptions = true)
-public final class PruningProgram extends Program {
+public final class PruningProgram extends MicronautProgram {
 
   @Option(names = "--instance-id", paramLabel = "NAME")
   private String instanceId;

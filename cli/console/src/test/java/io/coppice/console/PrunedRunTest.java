@@ -1,6 +1,7 @@
 package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -15,6 +16,7 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.io.File;
+import java.io.FileNotFoundException;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.file.Files;
@@ -81,6 +83,9 @@ class PrunedRunTest {
           URI.create(page.address() + "/api/runs/" + run.id() + "/savings").toURL().openStream()) {
         assertThat(JSON.readTree(shown)).isEqualTo(savings);
       }
+      // Only here is the page beside the management endpoints of other services.
+      assertThatThrownBy(() -> URI.create(page.address() + "/health").toURL().openStream())
+          .isInstanceOf(FileNotFoundException.class);
     }
   }
 

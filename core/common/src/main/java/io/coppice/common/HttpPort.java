@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 /** A small HTTP server for other programs: health, metrics, schemas. */
 /*
  * Why not Micronaut, which serves people and partners? It would take 70 MB and more than a second
- * of start in every agent, keeper and aggregator, to answer two requests.
+ * of start in every agent and keeper, to answer two requests.
  */
 public final class HttpPort implements AutoCloseable {
 

@@ -35,9 +35,18 @@ public final class HealthServer implements AutoCloseable {
 
   public static final int USUAL_PORT = 8084;
 
+  /** The media type of {@link #scrape}. */
+  public static final String METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
+  /** The JDK's own server, which needs only 5 MB. */
+  static final Listener LIGHT =
+      (host, port, source) -> {
+        HttpPort http = new HttpPort(host, port, source::answer);
+        return new OpenPort(http.number(), http::close);
+      };
+
   private static final Logger LOG = LoggerFactory.getLogger(HealthServer.class);
   private static final ObjectMapper MAPPER = new ObjectMapper();
-  private static final String FIGURES = "text/plain; version=0.0.4; charset=utf-8";
 
   /** While the program waits for the cluster. */
   private static final Health STARTING = new Health(true, false, Map.of(), List.of());
@@ -48,7 +57,23 @@ public final class HealthServer implements AutoCloseable {
   private final Map<String, Supplier<Health>> services = new ConcurrentSkipListMap<>();
 
   /** Null if the program has no port. */
-  private HttpPort http;
+  private OpenPort http;
+
+  /** An HTTP server for the four paths. */
+  @FunctionalInterface
+  public interface Listener {
+
+    /**
+     * Starts to serve the health and metrics of {@code source}.
+     *
+     * @param port 0 for a free one
+     * @throws BindException if the port is taken
+     */
+    OpenPort listen(String host, int port, HealthServer source) throws IOException;
+  }
+
+  /** A port that is served until {@code stop} is run. */
+  public record OpenPort(int number, Runnable stop) {}
 
   private HealthServer() {}
 
@@ -59,13 +84,18 @@ public final class HealthServer implements AutoCloseable {
    * @throws UserError if it cannot be opened
    */
   public static HealthServer open(String host, int port) {
+    return open(host, port, LIGHT);
+  }
+
+  /** Like {@link #open(String, int)}, with another HTTP server. */
+  public static HealthServer open(String host, int port, Listener listener) {
     if (port < 0 || port > 65535) {
       throw UserError.badInput("--http-port is " + port + "; it must be 0 to 65535.");
     }
     HealthServer operations = new HealthServer();
     if (port != 0) {
       try {
-        operations.listen(host, port);
+        operations.listen(host, port, listener);
       } catch (IOException e) {
         throw UserError.failed(
             e,
@@ -78,7 +108,7 @@ public final class HealthServer implements AutoCloseable {
     return operations;
   }
 
-  private void listen(String host, int port) throws IOException {
+  private void listen(String host, int port, Listener listener) throws IOException {
     new JvmMemoryMetrics().bindTo(meters);
     collections.bindTo(meters);
     new JvmThreadMetrics().bindTo(meters);
@@ -87,12 +117,12 @@ public final class HealthServer implements AutoCloseable {
     new FileDescriptorMetrics(Tags.empty()).bindTo(meters);
     new UptimeMetrics().bindTo(meters);
     try {
-      http = new HttpPort(host, port, this::answer);
+      http = listener.listen(host, port, this);
     } catch (BindException taken) {
       if (port != USUAL_PORT) {
         throw taken;
       }
-      http = new HttpPort(host, 0, this::answer);
+      http = listener.listen(host, 0, this);
     }
     LOG.info("/health and /prometheus are at port {}", port());
   }
@@ -101,7 +131,7 @@ public final class HealthServer implements AutoCloseable {
     return switch (request.getRequestURI().getPath()) {
       case "/health", "/health/readiness" -> health(Health::ready);
       case "/health/liveness" -> health(Health::alive);
-      case "/prometheus" -> new Answer(200, FIGURES, meters.scrape());
+      case "/prometheus" -> new Answer(200, METRICS_TYPE, scrape());
       default -> new Answer(404, "text/plain", "Not found");
     };
   }
@@ -114,6 +144,16 @@ public final class HealthServer implements AutoCloseable {
   /** The metrics that {@code /prometheus} shows. */
   public MeterRegistry meters() {
     return meters;
+  }
+
+  /** The metrics in Prometheus's text format. */
+  public String scrape() {
+    return meters.scrape();
+  }
+
+  /** The health of a service. Before {@link #show}, it is alive but not ready. */
+  public Health healthOf(String name) {
+    return services.getOrDefault(name, () -> STARTING).get();
   }
 
   /** Adds a service to what {@code /health} shows. */
@@ -142,7 +182,7 @@ public final class HealthServer implements AutoCloseable {
   @Override
   public void close() {
     if (http != null) {
-      http.close();
+      http.stop().run();
     }
     collections.close();
     meters.close();

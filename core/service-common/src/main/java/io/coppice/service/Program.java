@@ -55,12 +55,17 @@ public abstract class Program implements Callable<Integer> {
     at.checkTopics();
   }
 
+  /** What serves health and metrics for the program of this name. */
+  protected HealthServer.Listener listener(String name) {
+    return HealthServer.LIGHT;
+  }
+
   /** Runs until SIGTERM, or until only a new process can help. */
   @Override
   public final Integer call() throws Exception {
     prepare(cluster);
     try (StopSignal stop = new StopSignal();
-        HealthServer operations = HealthServer.open(httpHost, httpPort)) {
+        HealthServer operations = HealthServer.open(httpHost, httpPort, listener(spec.name()))) {
       EventLog log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
       try (Service service = start(log, operations.meters())) {
         operations.show(spec.name(), service::health);

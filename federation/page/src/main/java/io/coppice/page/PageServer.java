@@ -6,6 +6,7 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
+import io.micronaut.inject.BeanConfiguration;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.util.HashMap;
 import java.util.Map;
@@ -44,6 +45,7 @@ public final class PageServer implements AutoCloseable {
         ApplicationContext.builder()
             .properties(settings(host, port))
             .singletons(live, access)
+            .beanConfigurations(BeanConfiguration.disabled("io.micronaut.management")) // not public
             .deduceEnvironment(false)
             .environmentPropertySource(false)
             .banner(false)

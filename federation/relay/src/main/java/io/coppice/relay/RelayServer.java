@@ -24,6 +24,7 @@ import io.micronaut.http.HttpResponse;
 import io.micronaut.http.MutableHttpResponse;
 import io.micronaut.http.server.exceptions.ServerStartupException;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
+import io.micronaut.inject.BeanConfiguration;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -195,6 +196,7 @@ public final class RelayServer implements Service {
             "0s");
     return ApplicationContext.builder()
         .properties(settings)
+        .beanConfigurations(BeanConfiguration.disabled("io.micronaut.management")) // not public
         .deduceEnvironment(false)
         .environmentPropertySource(false)
         .banner(false);

@@ -53,7 +53,7 @@ class ProgramsTest {
                     "COPPICE_HTTP_PORT", String.valueOf(port)))
             .start()) {
       program.awaitAnswer(
-          port, "/health", answer -> answer.contains("\"UP\"") && answer.contains(health));
+          port, "/health", answer -> !answer.contains("\"DOWN\"") && answer.contains(health));
       String metrics =
           program.awaitAnswer(port, "/prometheus", answer -> answer.contains("coppice_"));
       assertThat(program.terminate()).isIn(0, 143);
