@@ -38,12 +38,13 @@ x-program: &program
   pull_policy: never # the service 'keys' pulls or builds it for all
   depends_on:
     kafka: {condition: service_healthy}
+    registry: {condition: service_healthy}
     keys: {condition: service_completed_successfully}
   cpus: 1
 
 x-settings: &settings
   COPPICE_BOOTSTRAP: kafka:19092
-  COPPICE_REGISTRY: http://registry:8081
+  COPPICE_REGISTRY: http://registry:8080/apis/ccompat/v7
   COPPICE_LOG_FORMAT: ${COPPICE_LOG_FORMAT:-text}
   COPPICE_LOG_LEVEL: ${COPPICE_LOG_LEVEL:-INFO}
 
@@ -121,15 +122,27 @@ services:
       start_interval: 1s # the others wait for it
       test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/19092"]
 
+  # Apicurio Registry, with Confluent's API at /apis/ccompat/v7. It keeps its schemas in Kafka, beside the records that need them.
   registry:
-    <<: *program
-    command: [registry, --host, 0.0.0.0]
-    environment: *settings
-    ports: ["127.0.0.1:${COPPICE_REGISTRY_PORT:-8081}:8081"]
-    mem_limit: 256m
+    <<: *service
+    image: apicurio/apicurio-registry:3.3.3
+    environment:
+      APICURIO_STORAGE_KIND: kafkasql
+      APICURIO_KAFKASQL_BOOTSTRAP_SERVERS: kafka:19092
+      APICURIO_RULES_GLOBAL_COMPATIBILITY: BACKWARD
+      QUARKUS_HTTP_ACCESS_LOG_ENABLED: "false"
+      # Clients cache schemas, so it is mostly idle, and only its start must be fast.
+      JAVA_OPTS_APPEND: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
+    ports: ["127.0.0.1:${COPPICE_REGISTRY_PORT:-8081}:8080"]
+    depends_on:
+      kafka: {condition: service_healthy}
+    mem_limit: 768m
+    cpus: 2
     healthcheck:
       <<: *health
-      test: [CMD, bash, -c, *answers, "8081", /subjects]
+      start_period: 300s
+      start_interval: 2s # the others wait for it
+      test: [CMD, bash, -c, *answers, "9000", /health/ready]
 
   aggregator:
     <<: *program
@@ -139,7 +152,7 @@ services:
       - /tmp:exec,size=64m,mode=1777
       # It restores its state from the log.
       - /var/lib/coppice/state:size=128m,uid=10001,gid=10001,mode=0700
-    mem_limit: 640m
+    mem_limit: 768m
     healthcheck:
       <<: *health
       test: [CMD, bash, -c, *answers, "8084", /health]
@@ -151,7 +164,7 @@ services:
       <<: *settings
       COPPICE_PRUNING_TEST_DATA: /data
     volumes: ["${COPPICE_TEST_DATA:-./data/mnist}:/data:ro"]
-    mem_limit: 512m
+    mem_limit: 640m
     healthcheck:
       <<: *health
       test: [CMD, bash, -c, *answers, "8084", /health]

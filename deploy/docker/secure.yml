@@ -41,9 +41,17 @@ services:
       - ./deploy/docker/acls.txt:/etc/coppice/acls.txt:ro
       - ./deploy/docker/secrets/admin/users.txt:/etc/coppice/users.txt:ro
       - ./deploy/docker/secrets/admin/client.properties:/etc/coppice/client.properties:ro
-    depends_on:
+    depends_on: !override # the registry waits for its user
       kafka: {condition: service_healthy}
       keys: {condition: service_completed_successfully}
+
+  registry:
+    depends_on: *users
+    environment:
+      QUARKUS_CONFIG_LOCATIONS: /etc/coppice/application.properties
+    volumes:
+      # If Docker misses this file, run deploy/docker/make-secrets again.
+      - {type: bind, source: ./deploy/docker/secrets/registry/application.properties, target: /etc/coppice/application.properties, read_only: true, bind: {create_host_path: false}}
 
   aggregator:
     depends_on: *users

@@ -94,7 +94,8 @@ services:
 
   registry:
     <<: *clients
-    environment: *settings
+    environment:
+      APICURIO_KAFKASQL_BOOTSTRAP_SERVERS: kafka:19092,kafka-2:19092,kafka-3:19092
 
   aggregator:
     <<: *clients

@@ -14,6 +14,9 @@ import org.apache.avro.Schema;
  * The registry over HTTP, with Confluent's client. That client brings several URLs, basic auth, TLS
  * and caching; all are set by Confluent's own keys, such as {@code basic.auth.user.info}.
  *
+ * <p>What the registry lacks is looked up in {@link ReleasedSchemas}. So a log can move from the
+ * embedded registry to a real one, and partners of the previous release can write to a new cluster.
+ *
  * <p>The client is a relocated copy. Only this class uses it, because the partners' archive lacks
  * it.
  */
@@ -62,7 +65,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       return Optional.of(client.getId(subject, new AvroSchema(portable(schema))));
     } catch (RestClientException e) {
       if (e.getErrorCode() == SCHEMA_NOT_FOUND || e.getErrorCode() == SUBJECT_NOT_FOUND) {
-        return Optional.empty();
+        return ReleasedSchemas.idOf(new Schema.Parser().parse(portable(schema)));
       }
       throw refused(e, "refused the schema of " + subject);
     } catch (IOException e) {
@@ -87,8 +90,11 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       return new Schema.Parser().parse(client.getSchemaById(id).canonicalString());
     } catch (RestClientException e) {
       if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
-        throw new UnknownSchemaException(
-            "The schema registry at " + url + " has no schema with id " + id + ".", e);
+        return ReleasedSchemas.schemaOf(id)
+            .orElseThrow(
+                () ->
+                    new UnknownSchemaException(
+                        "The schema registry at " + url + " has no schema with id " + id + ".", e));
       }
       throw refused(e, "did not return the schema with id " + id);
     } catch (IOException e) {

@@ -2,6 +2,7 @@ package io.coppice.schemas;
 
 import io.coppice.common.Resources;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
@@ -31,6 +32,23 @@ public final class ReleasedSchemas {
         && value.remaining() > Integer.BYTES
         && value.get(0) == 0
         && value.getInt(1) < FIRST_RUN_ID;
+  }
+
+  /** The schema with this fixed id, if there is one. */
+  static Optional<Schema> schemaOf(int id) {
+    return Optional.ofNullable(Parsed.BY_ID.get(id));
+  }
+
+  /** The fixed id of a schema, if it was released. */
+  static Optional<Integer> idOf(Schema schema) {
+    return Parsed.BY_ID.keySet().stream()
+        .filter(id -> Parsed.BY_ID.get(id).equals(schema))
+        .findFirst();
+  }
+
+  /** Loaded on first use, which most programs never reach. */
+  private static final class Parsed {
+    static final SortedMap<Integer, Schema> BY_ID = byId();
   }
 
   /** The schemas by id. */

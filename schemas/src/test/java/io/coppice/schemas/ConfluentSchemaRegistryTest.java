@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.Map;
+import org.apache.avro.Schema;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -56,6 +57,15 @@ class ConfluentSchemaRegistryTest {
         .withMessage("The schema registry at " + url + " has no schema with id 7.");
   }
 
+  @Test
+  void releasedSchemasKeepTheirIdsInARegistryThatLacksThem() {
+    body = "{\"error_code\": 40403, \"message\": \"Schema not found\"}";
+    Schema olderMetrics = ReleasedSchemas.byId().get(1_000_024);
+    assertThat(registry().schemaOf(1_000_024)).isEqualTo(olderMetrics);
+    assertThat(registry().find("metrics-value", olderMetrics)).contains(1_000_024);
+    assertThat(registry().find("agents-value", AgentJoined.SCHEMA$)).isPresent();
+  }
+
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -85,7 +95,9 @@ class ConfluentSchemaRegistryTest {
   void sendsCredentials(String kind, String source, String key, String header) {
     body = "{\"error_code\": 40401, \"message\": \"Subject not found\"}";
     var settings = Map.of(kind + ".auth.credentials.source", source, kind + ".auth." + key, "a:b");
-    assertThat(new ConfluentSchemaRegistry(url, settings).find("runs-value", TrainingRun.SCHEMA$))
+    assertThat(
+            new ConfluentSchemaRegistry(url, settings)
+                .find("mine-value", Schema.create(Schema.Type.INT)))
         .isEmpty();
     assertThat(authorization).isEqualTo(header);
   }

@@ -33,7 +33,7 @@ public final class ClusterOptions extends BrokerOptions {
   private static final int ANSWER_MILLIS = 30_000;
 
   private static final int CONNECT_MILLIS = 5_000;
-  private static final String LOCAL_REGISTRY = "http://127.0.0.1:8081";
+  private static final String LOCAL_REGISTRY = "http://127.0.0.1:8081/apis/ccompat/v7";
 
   @Option(names = "--registry", paramLabel = "URL")
   private String registry;

@@ -90,7 +90,8 @@ public final class EmbeddedRegistry implements AutoCloseable {
   }
 
   private Answer answer(HttpExchange request) throws IOException {
-    String path = request.getRequestURI().getPath();
+    // Commands without --registry expect Apicurio's path, as in docker-compose.yml.
+    String path = request.getRequestURI().getPath().replaceFirst("^/apis/ccompat/v7", "");
     Matcher id = ID.matcher(path);
     Matcher subject = SUBJECT.matcher(path);
     if (path.equals("/subjects")) {

@@ -72,6 +72,7 @@ class EmbeddedRegistryTest {
   @Test
   void showsSubjectsAndTheirVersions() throws Exception {
     assertThat(get("/subjects")).hasSize(Topic.values().length);
+    assertThat(get("/apis/ccompat/v7/subjects")).isEqualTo(get("/subjects"));
     String ticks = "/subjects/coppice.internal.ticks-value/versions";
     assertThat(get(ticks).toString()).isEqualTo("[1]");
     JsonNode first = get(ticks + "/1");

@@ -20,6 +20,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
+import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;
@@ -83,11 +84,18 @@ final class LocalCluster extends TestCluster {
 
   private LocalCluster(Dataset train, Dataset test, Path streams, EmbeddedCluster embedded)
       throws InterruptedException {
+    this(train, test, streams, embedded, embedded.config());
+  }
+
+  /** A cluster that is reached through {@code config}. It closes {@code embedded} at its end. */
+  LocalCluster(
+      Dataset train, Dataset test, Path streams, EmbeddedCluster embedded, ClusterConfig config)
+      throws InterruptedException {
     this.embedded = embedded;
     this.train = train;
     this.test = test;
     this.streams = streams;
-    this.kafka = EventLog.of(embedded.config());
+    this.kafka = EventLog.of(config);
     startAggregator();
     startPruning();
   }

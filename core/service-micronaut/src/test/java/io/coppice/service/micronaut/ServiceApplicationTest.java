@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class ServiceApplicationTest {
 
-  private final int port = new FreePorts().next();
+  private final int port = FreePorts.next();
   @AutoClose private final HttpClient client = HttpClient.newHttpClient();
   @AutoClose private final HealthServer server = open(port);
 
