@@ -5,6 +5,7 @@ import io.coppice.shaded.confluent.kafka.schemaregistry.client.CachedSchemaRegis
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.SchemaRegistryClient;
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.exceptions.RestClientException;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -23,6 +24,7 @@ import org.apache.avro.Schema;
 public final class ConfluentSchemaRegistry implements SchemaRegistry {
 
   private static final int CACHED_SCHEMAS = 1000;
+  private static final int ATTEMPTS = 3;
   private static final int NOT_FOUND = 404;
 
   private static final int SUBJECT_NOT_FOUND = 40401;
@@ -51,7 +53,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   @Override
   public int idOf(String subject, Schema schema) {
     try {
-      return client.register(subject, new AvroSchema(portable(schema)));
+      return send(() -> client.register(subject, new AvroSchema(portable(schema))));
     } catch (RestClientException e) {
       throw refused(e, "refused the schema of " + subject);
     } catch (IOException e) {
@@ -62,7 +64,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   @Override
   public Optional<Integer> find(String subject, Schema schema) {
     try {
-      return Optional.of(client.getId(subject, new AvroSchema(portable(schema))));
+      return Optional.of(send(() -> client.getId(subject, new AvroSchema(portable(schema)))));
     } catch (RestClientException e) {
       if (e.getErrorCode() == SCHEMA_NOT_FOUND || e.getErrorCode() == SUBJECT_NOT_FOUND) {
         return ReleasedSchemas.idOf(new Schema.Parser().parse(portable(schema)));
@@ -87,7 +89,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   @Override
   public Schema schemaOf(int id) {
     try {
-      return new Schema.Parser().parse(client.getSchemaById(id).canonicalString());
+      return new Schema.Parser().parse(send(() -> client.getSchemaById(id)).canonicalString());
     } catch (RestClientException e) {
       if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
         return ReleasedSchemas.schemaOf(id)
@@ -99,6 +101,23 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       throw refused(e, "did not return the schema with id " + id);
     } catch (IOException e) {
       throw unreachable(e);
+    }
+  }
+
+  private interface Request<T> {
+    T send() throws IOException, RestClientException;
+  }
+
+  /** Retries after a timeout, because a busy registry may leave its first requests unanswered. */
+  private static <T> T send(Request<T> request) throws IOException, RestClientException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        return request.send();
+      } catch (SocketTimeoutException e) {
+        if (attempt == ATTEMPTS) {
+          throw e;
+        }
+      }
     }
   }
 

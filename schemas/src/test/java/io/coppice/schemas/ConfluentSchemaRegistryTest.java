@@ -66,6 +66,14 @@ class ConfluentSchemaRegistryTest {
     assertThat(registry().find("agents-value", AgentJoined.SCHEMA$)).isPresent();
   }
 
+  @Test
+  void repeatsARequestThatGetsNoAnswer() {
+    body = "{\"error_code\": 40403, \"message\": \"Schema 7 not found\"}";
+    server.createContext("/schemas", _ -> server.removeContext("/schemas"));
+    var registry = new ConfluentSchemaRegistry(url, Map.of("http.read.timeout.ms", "2000"));
+    assertThatExceptionOfType(UnknownSchemaException.class).isThrownBy(() -> registry.schemaOf(7));
+  }
+
   @ParameterizedTest
   @ValueSource(
       strings = {

@@ -89,7 +89,7 @@ class ApicurioTest {
             "http://127.0.0.1:" + port + "/apis/ccompat/v7",
             ClusterConfig.DEFAULT_TOPIC_PREFIX,
             Map.of(),
-            Map.of("http.read.timeout.ms", "120000")); // its first answer is slow on a busy machine
+            Map.of("http.read.timeout.ms", "30000")); // its first answer is slow on a busy machine
     cluster =
         new LocalCluster(
             SharedCluster.first(100, Split.TRAIN),
