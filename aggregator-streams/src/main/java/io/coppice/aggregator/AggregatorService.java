@@ -45,7 +45,8 @@ public final class AggregatorService implements Service {
    */
   private static final int BUFFERED_RECORDS = 16;
 
-  private static final int MAX_POLL_RECORDS = 64;
+  /** Checks are small and many. For large records, the bytes of a fetch are the limit. */
+  private static final int MAX_POLL_RECORDS = 512;
 
   /** Limits the bytes per partition on the heap. A larger record is still fetched (KIP-74). */
   private static final int PARTITION_FETCH_BYTES = 1 << 20;
