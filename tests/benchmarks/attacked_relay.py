@@ -218,7 +218,8 @@ def main():
             for name in names:
                 redeem(options.coppice, name)
             subprocess.run(
-                [options.coppice, "run", "start", "--run", RUN, "--model", "mlp", "--data", HOME / "data/mnist"],
+                [options.coppice, "run", "start", "--run", RUN, "--model", "mlp", "--data", HOME / "data/mnist",
+                 "--set", "spread=false"],  # the attacks read partition 0
                 check=True, stdout=subprocess.DEVNULL)
             partners = [Client(name, port, "127.0.0.1") for name in names[:-1]]
             compare(partners, Client(names[-1], port, options.attacker), attackers, options)

@@ -71,7 +71,8 @@ public final class LogKeys {
    * @param isSpread {@link TrainingRun#getSpread}
    */
   public static int shardPartition(String runId, boolean isSpread, int shard, int partitions) {
-    long first = isSpread ? runPartition(runId, partitions) : 0;
+    // Streams deals tasks out in turn, so the next partition usually avoids the run's coordinator.
+    long first = isSpread ? runPartition(runId, partitions) + 1 : 0;
     return Math.floorMod(first + shard, partitions);
   }
 

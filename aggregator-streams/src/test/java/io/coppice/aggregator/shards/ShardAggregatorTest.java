@@ -40,6 +40,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.apache.kafka.streams.processor.TaskId;
 import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.state.KeyValueIterator;
@@ -124,10 +125,16 @@ class ShardAggregatorTest {
 
   @Test
   void takesTheShardsOfASpreadRun() {
-    TestUpdate update = update("a", 0, 20, values(1));
+    String run =
+        IntStream.range(0, 100)
+            .mapToObj(i -> "run-" + i)
+            .filter(id -> LogKeys.shardPartition(id, true, 2, PARTITIONS) == PARTITION)
+            .findFirst()
+            .orElseThrow();
+    TestUpdate update = new TestUpdate(run, "a", keys, 0, 0, 20, values(1), NONE);
     update.shards.stream()
         .filter(
-            shard -> LogKeys.shardPartition(RUN, true, shard.getShard(), PARTITIONS) == PARTITION)
+            shard -> LogKeys.shardPartition(run, true, shard.getShard(), PARTITIONS) == PARTITION)
         .forEach(this::send);
 
     assertThat(task.forwarded(UpdateChecked.class).getFirst().getShards())
