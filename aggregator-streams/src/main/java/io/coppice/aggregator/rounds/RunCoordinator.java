@@ -655,7 +655,9 @@ final class RunCoordinator {
     }
     if (unblinds && !submission.getUnblinds().equals(namedDigest())) {
       return fault(
-          RejectReason.LATE, "The keeper has answered another list of round %d's updates.", round);
+          RejectReason.MALFORMED,
+          "The keeper has answered another list of round %d's updates.",
+          round);
     }
     if (participant == null) {
       return fault(RejectReason.NOT_A_PARTICIPANT, "The agent was not asked in round %d.", round);

@@ -13,6 +13,7 @@ import io.coppice.run.ledger.Participant;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
+import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigest;
@@ -21,11 +22,14 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
+import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -78,6 +82,24 @@ class PatienceTest {
         .hasSize(ROUNDS);
     assertThat(five.events(RoundClosed.class).get(10).getDropped().getSilentKeepers())
         .containsExactly("p4");
+  }
+
+  @Test
+  void aKeeperThatAnswersAnotherListIsRejected() throws UnusableRecordException {
+    Coalition five = new Coalition(5).begin();
+    five.until(() -> five.state().phase() == Phase.UNBLINDING);
+    UpdateSubmitted answer =
+        UpdateRecords.statement(five.run, 0, "p0")
+            .setMaskVersion(0)
+            .setWeight(1)
+            .setUnblinds(DIGEST)
+            .build();
+    answer.setSignature(Signatures.sign(answer, five.partners.key("p0").getPrivate()));
+    five.coordinator.submit(answer, five.now);
+
+    assertThat(five.events(UpdateRejected.class))
+        .extracting(UpdateRejected::getReason)
+        .containsExactly(RejectReason.MALFORMED);
   }
 
   @Test
