@@ -3,14 +3,16 @@ package io.coppice.run.ledger;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.run.UpdateLimits;
+import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.stream.IntStream;
 
 /**
  * Finds updates that are far larger than most. A single one could ruin the model. In private runs,
@@ -39,11 +41,15 @@ public final class Outliers {
 
   /** The factor on a contributor's shards of a kind; 1 unless the round clips them. */
   public static double factor(RoundClosed closed, ShardKind kind, String agentId) {
-    return IntStream.range(0, kind == ShardKind.DELTA ? closed.getFactors().size() : 0)
-        .filter(i -> closed.getContributors().get(i).getAgentId().equals(agentId))
-        .mapToDouble(closed.getFactors()::get)
-        .findFirst()
-        .orElse(1);
+    if (kind != ShardKind.DELTA || closed.getFactors().isEmpty()) {
+      return 1;
+    }
+    int index =
+        Collections.binarySearch(
+            closed.getContributors(),
+            new Contributor(agentId, 0L, null),
+            Comparator.comparing(Contributor::getAgentId));
+    return index >= 0 && index < closed.getFactors().size() ? closed.getFactors().get(index) : 1;
   }
 
   private static double median(Collection<Double> norms) {

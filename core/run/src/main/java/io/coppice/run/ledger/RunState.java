@@ -37,8 +37,10 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -400,7 +402,8 @@ public final class RunState {
   }
 
   private static List<String> without(List<String> names, Collection<String> others) {
-    return names.stream().filter(name -> !others.contains(name)).toList();
+    Set<String> unwanted = new HashSet<>(others);
+    return names.stream().filter(name -> !unwanted.contains(name)).toList();
   }
 
   /** Whether a quorum is there, and waits for others that it could do without. */
@@ -414,7 +417,7 @@ public final class RunState {
           .filter(asked -> asked.size() >= quorum() && hasPartners(asked))
           .isPresent();
     }
-    if (!mayDrop()) {
+    if (!mayDrop() || (phase() == Phase.ROUND_OPEN && !progress.getDue())) {
       return false;
     }
     List<String> returned = without(presentKeepers(), roundKeepers());
@@ -425,7 +428,7 @@ public final class RunState {
     // The round is below its quorum, and cannot take in those who have returned.
     List<String> eager = without(askableWithout(List.of()), askableWithout(returned));
     List<String> all = Stream.concat(answered.stream(), eager.stream()).toList();
-    return progress.getDue() && !eager.isEmpty() && all.size() >= quorum() && hasPartners(all);
+    return !eager.isEmpty() && all.size() >= quorum() && hasPartners(all);
   }
 
   /** Zeros would pass for the result of an exact sum. */
