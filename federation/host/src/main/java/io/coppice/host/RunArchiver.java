@@ -9,6 +9,7 @@ import io.coppice.common.CoppiceVersion;
 import io.coppice.common.WholeFile;
 import io.coppice.planner.Continuation;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.LogReader;
@@ -103,7 +104,7 @@ public final class RunArchiver {
             .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))
             .map(one -> one.run().id())
             .collect(Collectors.toSet());
-    delete(archived);
+    delete(run, archived);
     long end = view.finished().get().getFinishedAt().toEpochMilli();
     List<String> earlier =
         log.runs().stream()
@@ -164,14 +165,18 @@ public final class RunArchiver {
     Files.createFile(receipt(view));
   }
 
-  private void delete(Set<String> archived) throws InterruptedException {
+  private void delete(RunDefinition run, Set<String> archived) throws InterruptedException {
     Map<TopicPartition, RecordsToDelete> cuts = new HashMap<>();
     try (LogReader reader = new LogReader(log.cluster())) {
       for (Topic topic : Topic.ARCHIVED) {
-        for (int p = 0; p < reader.partitions(topic); p++) {
+        int partitions = reader.partitions(topic);
+        for (int p = 0; p < partitions; p++) {
+          boolean isUsed =
+              PartitionShards.in(run.id(), run.definition().getSpread(), p, partitions).first()
+                  < run.shards().count(run.mostValues());
           cuts.put(
               new TopicPartition(log.cluster().name(topic), p),
-              RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived)));
+              RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived, isUsed)));
           reader.unfollow(topic);
         }
       }
@@ -179,13 +184,19 @@ public final class RunArchiver {
     cluster.ask(admin -> admin.deleteRecords(cuts).all().get());
   }
 
-  private long firstKept(LogReader reader, Topic topic, int partition, Set<String> archived) {
+  /**
+   * @param isUsed whether the run to archive may have records in this partition
+   */
+  private long firstKept(
+      LogReader reader, Topic topic, int partition, Set<String> archived, boolean isUsed) {
     reader.followSince(List.of(topic), partition, RecordSource.START);
     while (!reader.hasReachedEnd()) {
       for (LogReader.Entry entry : reader.poll(RunControl.POLL)) {
         String run = String.valueOf(entry.key()).split("/", 2)[0];
         if (!archived.contains(run)) {
-          inTheWay.add(run);
+          if (isUsed) {
+            inTheWay.add(run);
+          }
           return entry.offset();
         }
         bytes += entry.bytes();

@@ -356,14 +356,16 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(attempt("run archive tumours-9 --out", archive).err()).contains("--from last");
     assertThat(attempt("run archive tumours-9 --end-series --out", archive).exitCode()).isOne();
     assertThat(attempt("run archive dense-2 --out", archive).err()).contains("--end-series");
-    assertThat(command("run archive tumours-2 --out", archive))
+    assertThat(command("run archive tumours-2 --out", archive)).doesNotContain("log: 0 B");
+    assertThat(command("audit verify tumours-3")).contains("not fully checked");
+    // These two ids lead to the same partition.
+    assertThat(command("run archive tumours-3 --out", archive))
         .contains("once run tumours-1 is archived");
     command("audit verify tumours-1");
     assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
     assertThat(attempt("audit verify tumours-2").err()).contains("is archived");
     assertThat(CommandRun.of("audit", "verify", "--bundle", archive + "/tumours-2").exitCode())
         .isZero();
-    assertThat(command("audit verify tumours-3")).contains("not fully checked");
   }
 
   /** Of a run's newest mask. */

@@ -33,6 +33,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
 
 /** A cluster's log: finds runs and what they hold, and writes definitions and commands. */
@@ -214,10 +215,12 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
    */
   public void checkNotArchived(RunDefinition run) {
     try (RecordSource source = Transport.of(cluster).source()) {
-      int partition = run.partitionOf(0, source.partitions(Topic.UPDATES));
-      List<Place> first =
-          Topic.ARCHIVED.stream().map(topic -> new Place(topic, partition)).toList();
-      if (source.offsets(first, RecordSource.START).values().stream()
+      List<Place> places =
+          IntStream.range(0, source.partitions(Topic.UPDATES))
+              .boxed()
+              .flatMap(p -> Topic.ARCHIVED.stream().map(topic -> new Place(topic, p)))
+              .toList();
+      if (source.offsets(places, RecordSource.START).values().stream()
           .allMatch(start -> start == 0)) {
         return;
       }
