@@ -69,7 +69,9 @@ class ScaleOutTest {
         assertThat(cluster.command("workload").out()).contains("/victim", " 33 %", " 67 %");
 
         newcomer.start();
-        send(cluster, log, writer, 400, 700);
+        send(cluster, log, writer, 400, 600);
+        cluster.awaitAggregators(3);
+        send(cluster, log, writer, 600, 700);
         victim.kill();
         send(cluster, log, writer, 700, AGENTS - 1);
         cluster.await(
