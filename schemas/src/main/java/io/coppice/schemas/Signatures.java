@@ -16,6 +16,7 @@ import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.function.Supplier;
 import org.apache.kafka.common.cache.Cache;
 import org.apache.kafka.common.cache.LRUCache;
 import org.apache.kafka.common.cache.SynchronizedCache;
@@ -147,7 +148,8 @@ public final class Signatures {
    */
   public static boolean isSignedBy(UpdateSubmitted submission, ByteBuffer key) {
     return key.hasRemaining()
-        ? isSignedBy(submission, publicKey(key))
+        ? isSigned(
+            ContentDigest.of(submission), submission.getSignature(), key, () -> publicKey(key))
         : !submission.getSignature().hasRemaining();
   }
 
@@ -157,8 +159,13 @@ public final class Signatures {
 
   /** Whether a signature over a digest is that of a key. */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
-    ByteBuffer all = ContentDigest.ofValues("ValidSignature", digest, signed, encode(key));
-    boolean isValid = VALID.get(all) != null || verify(digest, signed, key);
+    return isSigned(digest, signed, encode(key), () -> key);
+  }
+
+  private static boolean isSigned(
+      ByteBuffer digest, ByteBuffer signed, ByteBuffer der, Supplier<PublicKey> key) {
+    ByteBuffer all = ContentDigest.ofValues("ValidSignature", digest, signed, der);
+    boolean isValid = VALID.get(all) != null || verify(digest, signed, key.get());
     if (isValid) {
       VALID.put(all, true);
     }

@@ -28,6 +28,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.apache.kafka.common.cache.Cache;
+import org.apache.kafka.common.cache.LRUCache;
+import org.apache.kafka.common.cache.SynchronizedCache;
 
 /**
  * Keeps a {@link ConsentState} in files. They are read each time, because a terminal may answer for
@@ -48,6 +51,10 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
           .enable(EnumFeature.WRITE_ENUMS_TO_LOWERCASE)
           .registerSubtypes(SchemaDifference.class.getPermittedSubclasses())
           .build();
+
+  /** By their text. A partner reads its answers twice a second, and they rarely change. */
+  private static final Cache<String, Agreement> PARSED =
+      new SynchronizedCache<>(new LRUCache<>(16));
 
   /** The state without the budget, so that a damaged budget stops only the runs that need it. */
   ConsentState read() {
@@ -98,10 +105,19 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     try {
       return json.isEmpty() && !old.isEmpty()
           ? Agreement.recover(JSON.convertValue(old.getFirst().strip(), Agreement.Answer.class))
-          : JSON.readValue(json, Agreement.class);
+          : parse(json);
     } catch (JsonProcessingException | IllegalArgumentException e) {
       return Agreement.recover(Agreement.Answer.NO);
     }
+  }
+
+  private static Agreement parse(String json) throws JsonProcessingException {
+    Agreement agreement = PARSED.get(json);
+    if (agreement == null) {
+      agreement = JSON.readValue(json, Agreement.class);
+      PARSED.put(json, agreement);
+    }
+    return agreement;
   }
 
   /**

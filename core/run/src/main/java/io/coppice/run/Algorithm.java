@@ -11,10 +11,12 @@ import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.ServiceLoader;
 import java.util.function.IntConsumer;
+import java.util.stream.Collectors;
 
 /**
  * What a run computes: agents send vectors, the log adds them, and every reader applies the sum to
@@ -166,7 +168,7 @@ public interface Algorithm {
 
   /** The algorithm with a name. */
   static Optional<Algorithm> find(String name) {
-    return all().stream().filter(algorithm -> algorithm.name().equals(name)).findFirst();
+    return Optional.ofNullable(Registered.BY_NAME.get(name));
   }
 
   /** All algorithms, by name. */
@@ -181,6 +183,8 @@ public interface Algorithm {
             .map(ServiceLoader.Provider::get)
             .sorted(Comparator.comparing(Algorithm::name))
             .toList();
+    private static final Map<String, Algorithm> BY_NAME =
+        ALL.stream().collect(Collectors.toMap(Algorithm::name, one -> one, (first, _) -> first));
 
     private Registered() {}
   }

@@ -35,7 +35,7 @@ public final class IntegerSum {
   }
 
   public IntegerSum add(ByteBuffer numbers) {
-    return add(read(numbers));
+    return add(numbers, 1);
   }
 
   public IntegerSum add(long[] values) {
@@ -46,38 +46,37 @@ public final class IntegerSum {
   }
 
   public IntegerSum subtract(ByteBuffer numbers) {
-    long[] values = read(numbers);
-    for (int i = 0; i < sum.length; i++) {
-      sum[i] -= values[i];
-    }
-    return this;
+    return add(numbers, -1);
   }
 
   /** Copies in bulk: single reads from a buffer would take most of the time. */
-  private long[] read(ByteBuffer numbers) {
+  private IntegerSum add(ByteBuffer numbers, long sign) {
     ByteBuffer in = numbers.slice().order(ByteOrder.LITTLE_ENDIAN);
     checkArgument(
         in.remaining() == sum.length * bytesPerValue,
         "%d bytes are not %d numbers.",
         in.remaining(),
         sum.length);
-    long[] values = new long[sum.length];
     if (bytesPerValue == Long.BYTES) {
-      in.asLongBuffer().get(values);
+      long[] longs = new long[sum.length];
+      in.asLongBuffer().get(longs);
+      for (int i = 0; i < longs.length; i++) {
+        sum[i] += sign * longs[i];
+      }
     } else if (bytesPerValue == Short.BYTES) {
       short[] shorts = new short[sum.length];
       in.asShortBuffer().get(shorts);
       for (int i = 0; i < shorts.length; i++) {
-        values[i] = shorts[i];
+        sum[i] += sign * shorts[i];
       }
     } else {
       int[] ints = new int[sum.length];
       in.asIntBuffer().get(ints);
       for (int i = 0; i < ints.length; i++) {
-        values[i] = ints[i];
+        sum[i] += sign * ints[i];
       }
     }
-    return values;
+    return this;
   }
 
   private long value(int i) {

@@ -1,7 +1,6 @@
 package io.coppice.run.privacy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static org.bouncycastle.util.Arrays.concatenate;
 
 import java.security.GeneralSecurityException;
 import java.security.InvalidKeyException;
@@ -10,10 +9,8 @@ import java.security.PublicKey;
 import java.security.SecureRandom;
 import java.security.interfaces.XECPrivateKey;
 import java.util.Arrays;
-import javax.crypto.KDF;
 import javax.crypto.KEM;
 import javax.crypto.SecretKey;
-import javax.crypto.spec.HKDFParameterSpec;
 import org.bouncycastle.math.ec.rfc7748.X25519;
 
 /**
@@ -26,7 +23,7 @@ final class DhKem {
   static final int BYTES = 32;
 
   /** The protocol's version, and the suite with the id 0x0020. */
-  private static final byte[] SUITE = concatenate(ascii("HPKE-v1KEM"), new byte[] {0, 0x20});
+  private static final byte[] SUITE = ascii("HPKE-v1KEM\0\040");
 
   private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -69,13 +66,10 @@ final class DhKem {
 
   private static SecretKey extractAndExpand(byte[] shared, byte[] encapsulation, byte[] recipient)
       throws GeneralSecurityException {
-    byte[] label = concatenate(new byte[] {0, BYTES}, SUITE, ascii("shared_secret"));
-    return KDF.getInstance("HKDF-SHA256")
-        .deriveKey(
-            "Generic",
-            HKDFParameterSpec.ofExtract()
-                .addIKM(concatenate(SUITE, ascii("eae_prk"), shared))
-                .thenExpand(concatenate(label, encapsulation, recipient), BYTES));
+    SecretKey extracted = Hkdf.extract(SUITE, ascii("eae_prk"), shared);
+    byte[] length = {0, BYTES};
+    return Hkdf.expand(
+        extracted, "Generic", length, SUITE, ascii("shared_secret"), encapsulation, recipient);
   }
 
   /** The point is the end of a key's X.509 encoding. */

@@ -6,10 +6,8 @@ import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.PublicKey;
 import java.security.spec.X509EncodedKeySpec;
-import javax.crypto.KDF;
 import javax.crypto.KEM;
 import javax.crypto.SecretKey;
-import javax.crypto.spec.HKDFParameterSpec;
 import org.apache.kafka.common.cache.Cache;
 import org.apache.kafka.common.cache.LRUCache;
 import org.apache.kafka.common.cache.SynchronizedCache;
@@ -68,9 +66,7 @@ final class HybridKem {
 
   private static SecretKey combine(SecretKey x25519, SecretKey mlKem)
       throws GeneralSecurityException {
-    return KDF.getInstance("HKDF-SHA256")
-        .deriveKey(
-            "Generic", HKDFParameterSpec.ofExtract().addIKM(x25519).addIKM(mlKem).extractOnly());
+    return Hkdf.extract(x25519.getEncoded(), mlKem.getEncoded());
   }
 
   /** Reads a public key from its X.509 encoding. */

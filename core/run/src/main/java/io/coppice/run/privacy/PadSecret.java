@@ -6,9 +6,7 @@ import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import javax.crypto.Cipher;
-import javax.crypto.KDF;
 import javax.crypto.SecretKey;
-import javax.crypto.spec.HKDFParameterSpec;
 import javax.crypto.spec.IvParameterSpec;
 
 /**
@@ -19,16 +17,15 @@ final class PadSecret {
 
   private static final IvParameterSpec COUNTER_FROM_ZERO = new IvParameterSpec(new byte[16]);
 
+  /** Finding a cipher takes longer than the pad of a small model. */
+  private static final ThreadLocal<Cipher> CIPHER = new ThreadLocal<>();
+
   private final SecretKey secret;
   private final ByteBuffer context;
-  private final KDF hkdf;
-  private final Cipher cipher;
 
-  private PadSecret(SecretKey secret, ByteBuffer context) throws GeneralSecurityException {
+  private PadSecret(SecretKey secret, ByteBuffer context) {
     this.secret = secret;
     this.context = context;
-    this.hkdf = KDF.getInstance("HKDF-SHA256");
-    this.cipher = Cipher.getInstance("AES/CTR/NoPadding");
   }
 
   /**
@@ -76,12 +73,10 @@ final class PadSecret {
    * @param sum a digest of everything that makes the sum
    */
   static PadSecret ofKeeper(RunKeys keys, ByteBuffer sum) throws GeneralSecurityException {
-    var both =
-        HKDFParameterSpec.ofExtract()
-            .addIKM(keys.x25519().getPrivate().getEncoded())
-            .addIKM(keys.mlKem().getPrivate().getEncoded());
     return new PadSecret(
-        KDF.getInstance("HKDF-SHA256").deriveKey("Generic", both.extractOnly()), sum);
+        Hkdf.extract(
+            keys.x25519().getPrivate().getEncoded(), keys.mlKem().getPrivate().getEncoded()),
+        sum);
   }
 
   /**
@@ -92,8 +87,11 @@ final class PadSecret {
   ByteBuffer pad(ShardKind kind, int shard, int bytes) throws GeneralSecurityException {
     byte[] info = new byte[ContentDigest.BYTES];
     ContentDigest.ofValues("Pad", context, kind, shard).get(info);
-    SecretKey key = hkdf.deriveKey("AES", HKDFParameterSpec.expandOnly(secret, info, 32));
-    cipher.init(Cipher.ENCRYPT_MODE, key, COUNTER_FROM_ZERO);
+    if (CIPHER.get() == null) {
+      CIPHER.set(Cipher.getInstance("AES/CTR/NoPadding"));
+    }
+    Cipher cipher = CIPHER.get();
+    cipher.init(Cipher.ENCRYPT_MODE, Hkdf.expand(secret, "AES", info), COUNTER_FROM_ZERO);
     return ByteBuffer.wrap(cipher.doFinal(new byte[bytes]));
   }
 }
