@@ -3,8 +3,13 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.common.LockFile;
 import io.coppice.common.WholeFile;
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
@@ -63,6 +68,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
       # How this partner reaches the log. All commands that read it take this file:
       #   coppice run list --command-config %s
       """;
+
+  private static final ObjectMapper JSON =
+      new ObjectMapper()
+          .registerModule(new Jdk8Module())
+          .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES);
 
   /** A directory that also holds the key. */
   public PartnerHome(String partner, Path directory) {
@@ -301,6 +311,26 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     } catch (IOException e) {
       throw UserError.badInput(e, "%s cannot be read: %s.", file(name), e.getMessage());
     }
+  }
+
+  /**
+   * The record in a file; empty if it is missing.
+   *
+   * @param ifDeleted what happens without the file, for the message
+   * @throws DataFormatException if it is damaged
+   */
+  <T> Optional<T> readJson(String name, Class<T> type, String ifDeleted) {
+    String json = String.join("\n", lines(name));
+    try {
+      return json.isEmpty() ? Optional.empty() : Optional.ofNullable(JSON.readValue(json, type));
+    } catch (JsonProcessingException e) {
+      throw new DataFormatException(
+          e, "%s is damaged. Restore it, or delete it; then %s.", file(name), ifDeleted);
+    }
+  }
+
+  void writeJson(String name, Object record) {
+    write(name, JSON.valueToTree(record).toPrettyString() + "\n");
   }
 
   public void write(String name, String comment, Stream<?> lines) {

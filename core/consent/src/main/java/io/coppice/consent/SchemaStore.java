@@ -1,9 +1,5 @@
 package io.coppice.consent;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
@@ -15,11 +11,6 @@ import java.util.Optional;
 
 /** Reads a partner's data by its {@link AgreedSchema}, and keeps that in its directory. */
 public record SchemaStore(PartnerHome home) {
-
-  private static final ObjectMapper JSON =
-      new ObjectMapper()
-          .registerModule(new Jdk8Module())
-          .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES);
 
   /**
    * Reads the data of an owner whose options stand for its consent. The first reading fixes the
@@ -54,7 +45,7 @@ public record SchemaStore(PartnerHome home) {
     }
     if (!found.equals(before)) {
       home.subdirectory("");
-      home.write(AgreedSchema.FILE, JSON.valueToTree(found.get()).toPrettyString() + "\n");
+      home.writeJson(AgreedSchema.FILE, found.get());
     }
     return added.isEmpty()
         ? data
@@ -68,16 +59,6 @@ public record SchemaStore(PartnerHome home) {
   }
 
   private Optional<AgreedSchema> stored() {
-    String json = String.join("\n", home.lines(AgreedSchema.FILE));
-    try {
-      return json.isEmpty()
-          ? Optional.empty()
-          : Optional.ofNullable(JSON.readValue(json, AgreedSchema.class));
-    } catch (JsonProcessingException e) {
-      throw new DataFormatException(
-          e,
-          "%s is damaged. Restore it, or delete it; then the schema is guessed again.",
-          home.file(AgreedSchema.FILE));
-    }
+    return home.readJson(AgreedSchema.FILE, AgreedSchema.class, "the schema is guessed again");
   }
 }

@@ -1,9 +1,5 @@
 package io.coppice.consent;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.table.ValidationSplit;
@@ -17,11 +13,6 @@ final class SplitStore {
 
   static final String FILE = "held-out.json";
 
-  private static final ObjectMapper JSON =
-      new ObjectMapper()
-          .registerModule(new Jdk8Module())
-          .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES);
-
   private SplitStore() {}
 
   /**
@@ -31,14 +22,18 @@ final class SplitStore {
    * @throws DataFormatException if the file is damaged
    */
   static ValidationSplit ruleFor(RunDefinition run, PartnerHome home, Dataset table) {
-    Optional<ValidationSplit> stored = read(home);
+    Optional<ValidationSplit> stored =
+        home.readJson(
+            FILE,
+            ValidationSplit.class,
+            "validation may use rows that earlier runs have trained on");
     ValidationSplit rule = stored.orElseGet(() -> ValidationSplit.of(secret(home), table));
     if (!run.hasDifferentialPrivacy()) {
       // A stored rule may have held rows out by their hash, so it keeps to that.
       rule = rule.fittedTo(table, stored.isEmpty());
     }
     if (!stored.equals(Optional.of(rule))) {
-      home.write(FILE, JSON.valueToTree(rule) + "\n");
+      home.writeJson(FILE, rule);
     }
     return run.hasDifferentialPrivacy() ? rule.withUsualShare() : rule;
   }
@@ -47,19 +42,5 @@ final class SplitStore {
   private static long secret(PartnerHome home) {
     return ContentDigest.ofValues("HeldOut", ByteBuffer.wrap(home.key().getPrivate().getEncoded()))
         .getLong();
-  }
-
-  private static Optional<ValidationSplit> read(PartnerHome home) {
-    String json = String.join("", home.lines(FILE));
-    try {
-      return json.isEmpty()
-          ? Optional.empty()
-          : Optional.ofNullable(JSON.readValue(json, ValidationSplit.class));
-    } catch (JsonProcessingException e) {
-      throw new DataFormatException(
-          e,
-          "%s is damaged. Restore it, or delete it; then validation may use rows that earlier runs have trained on.",
-          home.file(FILE));
-    }
   }
 }
