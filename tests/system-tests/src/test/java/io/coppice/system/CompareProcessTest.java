@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -55,6 +56,29 @@ class CompareProcessTest {
     assertThat(refused.err())
         .contains("holds run comparison-none with training.learning-rate 0.1, not 0.3");
     everyRunHolds(out, 3);
+  }
+
+  @Test
+  void aComparisonWithNoiseCollectsHistogramsOnce() throws Exception {
+    Path table = temporary.resolve("table.csv");
+    Random random = new Random(1);
+    List<String> rows = new ArrayList<>(List.of("x,y,label"));
+    for (int i = 0; i < 3000; i++) {
+      rows.add(random.nextGaussian(i % 2, 1) + "," + random.nextGaussian() + "," + i % 2);
+    }
+    Files.write(table, rows);
+    List<String> options =
+        new ArrayList<>(List.of("compare", "--policies", "none", "--data", table.toString()));
+    options.addAll(List.of("--out", temporary.resolve("noisy").toString()));
+    options.addAll(List.of("--agents", "3", "--rounds", "3", "--epsilon", "8"));
+
+    CommandRun first = run(options);
+    CommandRun resumed = run(options);
+
+    assertThat(first.exitCode()).as(first.toString()).isZero();
+    assertThat(first.out()).contains("Collecting statistics");
+    assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
+    assertThat(resumed.out()).doesNotContain("Collecting statistics");
   }
 
   private static void everyRunHolds(Path directory, int runs) {
