@@ -53,6 +53,12 @@ interface VectorRuns extends Kernels {
   @Override
   default void addProduct(
       Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length) {
+    if (length == 1) {
+      for (int row = 0; row < rows; row += 4) {
+        fourDots(factors, row, rows - 1, starts, count, in, p, sums);
+      }
+      return;
+    }
     // In one array, the runs' pieces stay in the cache and need no checks of their bounds.
     float[] pieces = new float[count * 2 * L];
     for (int first = 0; first < rows; first += ROWS_A_BLOCK) {
@@ -65,6 +71,32 @@ interface VectorRuns extends Kernels {
         }
       }
     }
+  }
+
+  /**
+   * Like {@link #fourRows}, with the same bits, for a single sample. It would fill only one lane.
+   */
+  private static void fourDots(
+      Rows factors, int row, int last, int[] starts, int count, float[] in, int p, Rows sums) {
+    int row1 = Math.min(row + 1, last);
+    int row2 = Math.min(row + 2, last);
+    int row3 = Math.min(row + 3, last);
+    float[] out = sums.values();
+    float a0 = out[sums.start(row)];
+    float a1 = out[sums.start(row1)];
+    float a2 = out[sums.start(row2)];
+    float a3 = out[sums.start(row3)];
+    for (int j = 0; j < count; j++) {
+      float a = in[p + starts[j]];
+      a0 = Math.fma(factors.values()[factors.start(row) + j], a, a0);
+      a1 = Math.fma(factors.values()[factors.start(row1) + j], a, a1);
+      a2 = Math.fma(factors.values()[factors.start(row2) + j], a, a2);
+      a3 = Math.fma(factors.values()[factors.start(row3) + j], a, a3);
+    }
+    out[sums.start(row)] = a0;
+    out[sums.start(row1)] = a1;
+    out[sums.start(row2)] = a2;
+    out[sums.start(row3)] = a3;
   }
 
   private static void pack(int[] starts, int count, float[] in, int p, int second, float[] to) {
