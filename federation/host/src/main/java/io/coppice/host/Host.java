@@ -86,6 +86,7 @@ public final class Host implements AutoCloseable {
       throws IOException, InterruptedException {
     HostServices services = startServices(coalition, options);
     try {
+      services.page(); // starts it
       coalition.writeCluster(services.log().cluster());
       return new Host(coalition, services, options.port().orElse(coalition.address().getPort()));
     } catch (IOException | RuntimeException e) {

@@ -80,15 +80,17 @@ public final class HostServices implements AutoCloseable {
     aggregator.start(); // it gets its share of the work while the others start
     pruning = new PruningService(log, MEMBER, test, new SimpleMeterRegistry());
     pruning.start();
-    page = PageServer.local(log);
   }
 
   public EventLog log() {
     return log;
   }
 
-  /** Where a browser shows the runs live. */
-  public String page() {
+  /** Where a browser shows the runs live. The first call starts the page. */
+  public synchronized String page() {
+    if (page == null) {
+      page = PageServer.local(log);
+    }
     return page.address();
   }
 

@@ -112,20 +112,22 @@ class LogTailTest {
 
   @Test
   void readsEachRecordOnceBeforeDuringAndAfterASharedReader() throws Exception {
-    try (KafkaProducer<String, byte[]> producer = newProducer();
-        LogReader one = new LogReader(embedded.config());
-        LogReader other = new LogReader(embedded.config())) {
+    try (KafkaProducer<String, byte[]> producer = newProducer()) {
       send(producer, Topic.METRICS, 0, new byte[] {1});
-      try (SharedReader _ = new SharedReader(embedded.config())) {
-        for (LogReader reader : List.of(one, other)) {
-          reader.followFromStart(Topic.METRICS);
-          assertThat(next(reader)).containsExactly(1);
+      SharedReader shared = new SharedReader(embedded.config());
+      try (LogReader one = new LogReader(embedded.config());
+          LogReader other = new LogReader(embedded.config())) {
+        try (shared) {
+          for (LogReader reader : List.of(one, other)) {
+            reader.followFromStart(Topic.METRICS);
+            assertThat(next(reader)).containsExactly(1);
+          }
+          send(producer, Topic.METRICS, 0, new byte[] {2});
+          assertThat(next(one)).containsExactly(2).isSameAs(next(other));
         }
-        send(producer, Topic.METRICS, 0, new byte[] {2});
-        assertThat(next(one)).containsExactly(2).isSameAs(next(other));
+        send(producer, Topic.METRICS, 0, new byte[] {3});
+        assertThat(next(one)).containsExactly(3).isNotSameAs(next(other));
       }
-      send(producer, Topic.METRICS, 0, new byte[] {3});
-      assertThat(next(one)).containsExactly(3).isNotSameAs(next(other));
     }
   }
 

@@ -181,11 +181,11 @@ public record Demo(
     SettingsText.summary(defined).forEach(out::println);
     if (isDetailed) {
       describePrivacy(defined, data, shares);
+      details.printf(
+          "Kafka at %s, schema registry at %s%n",
+          log.cluster().bootstrapServers(), log.cluster().registryUrl());
+      say("Watch it in a browser: %s/#/run/%s%n", federation.page(), defined.id());
     }
-    details.printf(
-        "Kafka at %s, schema registry at %s%n",
-        log.cluster().bootstrapServers(), log.cluster().registryUrl());
-    say("Watch it in a browser: %s/#/run/%s%n", federation.page(), defined.id());
     try (RunView view = new RunView(log, defined)) {
       federation.train(view, shares, data.link(), out);
       TrainedModel model = TrainedModels.of(log, defined, TrainedModels.best(log, view));

@@ -134,6 +134,9 @@ public final class Federation implements AutoCloseable {
       TrainingRun run, IntFunction<List<CheckpointShard>> weights, String place, String option)
       throws InterruptedException {
 
+    if (run.getPrivacy() != null && sharedReader == null) {
+      sharedReader = new SharedReader(log.cluster());
+    }
     Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
     if (existing.isEmpty()) {
       return log.define(run, weights);
@@ -190,10 +193,9 @@ public final class Federation implements AutoCloseable {
 
   /** Starts the keepers with the first private run. They also serve those that follow. */
   private void startKeepers(RunDefinition run) {
-    if (!keepers.isEmpty() || !run.isPrivate()) {
+    if (!keepers.isEmpty()) {
       return;
     }
-    sharedReader = new SharedReader(log.cluster());
     Map<String, ByteBuffer> known = new HashMap<>();
     run.partners()
         .forEach(one -> known.put(one.getName(), key(directory, one.getName()).publicKey()));

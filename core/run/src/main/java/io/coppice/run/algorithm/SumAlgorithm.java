@@ -200,14 +200,21 @@ public abstract class SumAlgorithm implements Algorithm {
     Function<Dataset, long[]> ofUnit = sumOfUnit(run, earlier);
     for (int[] samples : data.records()) {
       long[] own = ofUnit.apply(data.subset(samples));
-      double norm =
-          Math.sqrt(Arrays.stream(own).mapToDouble(value -> (double) value * value).sum());
+      double norm = norm(own);
       double scale = data.isWithheld(samples[0]) ? 0 : norm > most ? most / norm : 1;
       for (int i = 0; i < sum.length; i++) {
         sum[i] += (long) (own[i] * scale); // towards 0, so the vector never grows
       }
     }
     return sum;
+  }
+
+  private static double norm(long[] values) {
+    double squares = 0;
+    for (double value : values) {
+      squares += value * value;
+    }
+    return Math.sqrt(squares);
   }
 
   private static boolean isWithin(long[] values, long size) {

@@ -9,13 +9,10 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.function.Supplier;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
@@ -32,21 +29,16 @@ final class KafkaSource implements RecordSource {
   private static final int FETCH_BYTES = 4 << 20;
 
   private final ClusterConfig cluster;
-  private final Supplier<Optional<LogTail>> shared;
   private final KafkaConsumer<String, byte[]> consumer;
 
   /** The assigned partitions. They stay assigned, because Kafka would drop what it read ahead. */
   private final Map<TopicPartition, Place> places = new HashMap<>();
 
-  /** What the last fetch from the brokers has returned. */
+  /** What the last fetch has returned. */
   private Map<Place, Long> next = Map.of();
 
-  /**
-   * @param shared records that another reader has fetched already
-   */
-  KafkaSource(ClusterConfig cluster, Supplier<Optional<LogTail>> shared) {
+  KafkaSource(ClusterConfig cluster) {
     this.cluster = cluster;
-    this.shared = shared;
     Map<String, Object> settings = cluster.reader();
     settings.put("max.partition.fetch.bytes", FETCH_BYTES);
     settings.put("fetch.max.bytes", FETCH_BYTES);
@@ -122,17 +114,6 @@ final class KafkaSource implements RecordSource {
 
   @Override
   public Fetched fetch(Map<Place, Long> from, Duration atMost) {
-    Optional<LogTail> tail = shared.get();
-    try {
-      Optional<Fetched> newest =
-          tail.isPresent() ? tail.get().read(from, atMost) : Optional.empty();
-      return newest.orElseGet(() -> fetchFromBrokers(from, atMost));
-    } catch (InterruptedException e) {
-      throw new InterruptException(e);
-    }
-  }
-
-  private Fetched fetchFromBrokers(Map<Place, Long> from, Duration atMost) {
     if (!from.equals(next)) {
       seek(from);
     }

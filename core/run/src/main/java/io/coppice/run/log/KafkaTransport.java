@@ -11,7 +11,7 @@ record KafkaTransport(ClusterConfig cluster) implements Transport {
 
   @Override
   public RecordSource source() {
-    return new KafkaSource(cluster, () -> SharedReader.tail(cluster));
+    return SharedReader.source(cluster).orElseGet(() -> new KafkaSource(cluster));
   }
 
   /** The client properties may set another time ({@code transaction.timeout.ms}). */

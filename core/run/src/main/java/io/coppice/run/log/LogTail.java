@@ -172,9 +172,7 @@ public final class LogTail {
   }
 
   private synchronized Optional<Fetched> read(Map<Place, Long> from) {
-    if (!from.entrySet().stream().allMatch(at -> holds(at.getKey(), at.getValue()))) {
-      return Optional.empty();
-    }
+
     List<Entry> entries = new ArrayList<>();
     Map<Place, Long> next = new HashMap<>(from);
     long size = 0;
@@ -182,6 +180,12 @@ public final class LogTail {
     for (var at : from.entrySet()) {
       Part part = parts.get(at.getKey());
       long position = at.getValue();
+      if (part == null || position < part.from) {
+        return Optional.empty();
+      }
+      if (position >= part.next) {
+        continue;
+      }
       for (Entry entry : part.entries.tailMap(position).values()) {
         if (size > 0 && size + entry.bytes() > ANSWER_BYTES) {
           break;
