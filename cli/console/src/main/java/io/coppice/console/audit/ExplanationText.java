@@ -15,6 +15,7 @@ import io.coppice.audit.explain.Explanation.Rejection;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.TextTable;
+import io.coppice.run.validation.Steering.Validity;
 import io.coppice.schemas.CloseReason;
 import java.io.PrintWriter;
 import java.util.List;
@@ -122,7 +123,13 @@ public record ExplanationText(PrintWriter out) {
     if (decision.proposedBy() != null) {
       line("proposed", "by %s in initial pruning", decision.proposedBy());
     } else {
-      line("policy", "%s, stopped by %s", policy, decision.stopReason());
+      line(
+          "policy",
+          "%s, %s",
+          policy,
+          Validity.named(decision.stopReason())
+              .map(ExplanationText::text)
+              .orElse("stopped by " + decision.stopReason()));
     }
     decision.figures().forEach((name, value) -> line("", "%s %s", name, number(value)));
     line(
@@ -169,6 +176,14 @@ public record ExplanationText(PrintWriter out) {
           compares ? number(layer.leastRegrown()) : "");
     }
     table.print(out);
+  }
+
+  private static String text(Validity validity) {
+    return switch (validity) {
+      case VALID -> "following the partners' validation";
+      case TOO_FEW -> "without validation, because a partner has too few people to hold some out";
+      case IMPOSSIBLE -> "without validation, because honest agents cannot have sent its sums";
+    };
   }
 
   private static String text(Recomputation recomputation) {

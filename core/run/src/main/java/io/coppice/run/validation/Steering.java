@@ -47,6 +47,11 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
     public String word() {
       return name().toLowerCase(Locale.ROOT);
     }
+
+    /** The inverse of {@link #word}; empty for the reasons of other policies. */
+    public static Optional<Validity> named(String word) {
+      return Stream.of(values()).filter(one -> one.word().equals(word)).findAny();
+    }
   }
 
   /** Reads a mask. Whatever it claims, width and rate stay within the definition's limits. */
@@ -71,10 +76,7 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
             2,
             limits.getMaxWidth()),
         Math.clamp(figures.getOrDefault("rate", 1.0), 0, 1),
-        Stream.of(Validity.values())
-            .filter(one -> one.word().equals(reason))
-            .findAny()
-            .orElse(Validity.VALID),
+        Validity.named(reason).orElse(Validity.VALID),
         Optional.of(sums).filter(found -> found.guessError() > 0));
   }
 
