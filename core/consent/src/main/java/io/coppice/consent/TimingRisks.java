@@ -73,10 +73,9 @@ final class TimingRisks {
   }
 
   private static boolean hasUsualNetwork(RunDefinition run) {
-    var network = run.definition().getArchitecture();
-    boolean areRows = !run.dataSpec().columns().isEmpty() && network.getInputShape().getLast() == 1;
-    return NETWORKS_FOR_ROWS.contains(network.getNetwork())
-        || (!areRows && OTHER_NETWORKS.contains(network.getNetwork()));
+    String network = run.definition().getArchitecture().getNetwork();
+    return NETWORKS_FOR_ROWS.contains(network)
+        || (!run.readsRows() && OTHER_NETWORKS.contains(network));
   }
 
   private static boolean isUsual(Feature column) {

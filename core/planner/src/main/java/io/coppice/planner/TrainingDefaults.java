@@ -171,7 +171,7 @@ public final class TrainingDefaults {
     List<Integer> input = definition.getArchitecture().getInputShape();
     String network = definition.getArchitecture().getNetwork();
     boolean areImages = input.get(1) > 1;
-    boolean areRows = !run.dataSpec().columns().isEmpty() && input.get(2) == 1;
+    boolean areRows = run.readsRows();
     // The operator chooses the size of photos, and could avoid convolutions by a very flat one.
     boolean isStrip =
         areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;

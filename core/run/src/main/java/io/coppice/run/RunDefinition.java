@@ -391,6 +391,12 @@ public record RunDefinition(
         .toList();
   }
 
+  /** Whether each sample is one row of a table, and neither a window nor an image. */
+  public boolean readsRows() {
+    return !dataSpec().columns().isEmpty()
+        && definition.getArchitecture().getInputShape().getLast() == 1;
+  }
+
   /** How all agents prepare their data. */
   public DataSpec dataSpec() {
     return LogData.read(definition);

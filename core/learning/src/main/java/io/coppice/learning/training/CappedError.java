@@ -1,7 +1,6 @@
 package io.coppice.learning.training;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
@@ -19,8 +18,6 @@ import java.util.stream.Stream;
  */
 public record CappedError(Architecture architecture, Loss loss, double cap) {
 
-  private static final int BATCH = 64;
-
   /**
    * The errors of a model.
    *
@@ -30,26 +27,18 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
    *     if none of them has a known label
    */
   public double[] of(float[] model, Mask mask, Dataset data) {
-    double[] errors = new double[data.size()];
-    try (Predictor answers =
-        new Predictor(architecture, loss, model, mask, BATCH, KernelPolicy.USUAL)) {
-      for (int i = 0; i < errors.length; i++) {
-        int row = i % BATCH;
-        if (row == 0) {
-          answers.read(data, i, Math.min(BATCH, errors.length - i));
-          answers.compute();
-        }
-        errors[i] =
+    float[] outputs = new Scores(data, architecture, loss, List.of()).outputs(model, mask);
+    int classes = architecture.classes();
+    return byRecord(
+        data,
+        i ->
             error(
                 data,
                 i,
                 c ->
                     architecture.predictsNumber()
-                        ? answers.logit(row, c)
-                        : answers.probability(row, c));
-      }
-    }
-    return byRecord(data, i -> errors[i]);
+                        ? outputs[i]
+                        : loss.probability(outputs, i * classes, classes, c)));
   }
 
   /**

@@ -1,9 +1,8 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.training.CappedError;
-import io.coppice.learning.training.Predictor;
+import io.coppice.learning.training.Scores;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
@@ -15,6 +14,7 @@ import io.coppice.run.privacy.GaussianAccountant;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
@@ -41,8 +41,6 @@ final class MeasuringWork {
    * rounded.
    */
   private static final double ONE = 0x1p30;
-
-  private static final int BATCH = 64;
 
   private final RunDefinition run;
   private final RunModel model;
@@ -84,7 +82,9 @@ final class MeasuringWork {
   }
 
   private void addResiduals(Dataset data) {
-    float[] outputs = outputs(data);
+    float[] outputs =
+        new Scores(data, run.architecture(), run.loss(), List.of())
+            .outputs(model.parameters(), model.mask());
     BiasCorrection correction = new BiasCorrection(run);
     for (int[] samples : data.records()) {
       int[] known = IntStream.of(samples).filter(data::isKnown).toArray();
@@ -94,27 +94,6 @@ final class MeasuringWork {
 
   private static double mean(int[] samples, IntToDoubleFunction value) {
     return IntStream.of(samples).mapToDouble(value).average().orElse(Double.NaN);
-  }
-
-  private float[] outputs(Dataset data) {
-    float[] outputs = new float[data.size()];
-    try (Predictor predictor =
-        new Predictor(
-            run.architecture(),
-            run.loss(),
-            model.parameters(),
-            model.mask(),
-            BATCH,
-            KernelPolicy.USUAL)) {
-      for (int i = 0; i < outputs.length; i++) {
-        if (i % BATCH == 0) {
-          predictor.read(data, i, Math.min(BATCH, outputs.length - i));
-          predictor.compute();
-        }
-        outputs[i] = predictor.logit(i % BATCH, 0);
-      }
-    }
-    return outputs;
   }
 
   /**
