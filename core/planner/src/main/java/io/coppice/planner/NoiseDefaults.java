@@ -65,6 +65,11 @@ public final class NoiseDefaults {
         && !draft.given().get(LOSS).equals(Optional.of(Loss.BCE_WITH_LOGITS));
   }
 
+  /** Whether a definition trains as these defaults do. */
+  static boolean areIn(TrainingRun run) {
+    return TableDpSgd.isOf(run);
+  }
+
   /** Chooses algorithm and network of a draft that these defaults {@link #suit}. */
   static void chooseTraining(RunDraft draft) {
     draft.choose(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise");
@@ -196,7 +201,7 @@ public final class NoiseDefaults {
    */
   static void continuing(RunDraft draft, RunDefinition earlier) {
     TrainingRun run = earlier.definition();
-    boolean wasTable = TableDpSgd.isOf(run);
+    boolean wasTable = areIn(run);
     boolean isTable =
         !earlier.hasDifferentialPrivacy()
             && ImportedNetwork.isBuiltIn(run)

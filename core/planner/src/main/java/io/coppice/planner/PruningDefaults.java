@@ -16,7 +16,6 @@ import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.PruningPolicy;
@@ -59,7 +58,7 @@ final class PruningDefaults {
     // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
     boolean isShort =
         !given.has(ROUNDS) && run.getRounds() < PRUNEFL_ROUNDS && draft.is(INITIAL_PRUNING, false);
-    if (draft.hasDifferentialPrivacy() ? TableDpSgd.isOf(run) : draft.isPrivate() || isShort) {
+    if (draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isShort) {
       try {
         of(run).forEach(draft::choose);
       } catch (IllegalArgumentException e) {
@@ -104,7 +103,7 @@ final class PruningDefaults {
   static boolean areIn(TrainingRun run) {
 
     if (RunDefinition.hasDifferentialPrivacy(run)) { // earlier versions also cut for other targets
-      return TableDpSgd.isOf(run) && TARGET_COST.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
+      return NoiseDefaults.areIn(run) && TARGET_COST.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
     }
     return run.getPrivacy() != null
         && of(run).stream()
