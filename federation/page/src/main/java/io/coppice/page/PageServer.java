@@ -6,7 +6,6 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
-import io.micronaut.inject.BeanConfiguration;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.util.HashMap;
 import java.util.Map;
@@ -45,7 +44,6 @@ public final class PageServer implements AutoCloseable {
         ApplicationContext.builder()
             .properties(settings(host, port))
             .singletons(live, access)
-            .beanConfigurations(BeanConfiguration.disabled("io.micronaut.management")) // not public
             .deduceEnvironment(false)
             .environmentPropertySource(false)
             .banner(false)
@@ -63,6 +61,7 @@ public final class PageServer implements AutoCloseable {
     Map<String, Object> settings = new HashMap<>();
     settings.put("micronaut.server.host", host);
     settings.put("micronaut.server.port", port == 0 ? -1 : port);
+    settings.put("endpoints.all.enabled", false); // management is not public
     String files = "micronaut.router.static-resources.page.";
     settings.put(files + "mapping", "/**");
     settings.put(files + "paths", "classpath:io/coppice/page/web");

@@ -24,7 +24,6 @@ import io.micronaut.http.HttpResponse;
 import io.micronaut.http.MutableHttpResponse;
 import io.micronaut.http.server.exceptions.ServerStartupException;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
-import io.micronaut.inject.BeanConfiguration;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -193,10 +192,11 @@ public final class RelayServer implements Service {
             "micronaut.server.netty.max-initial-line-length",
             16 << 10, // it names partitions
             "micronaut.netty.event-loops.default.shutdown-quiet-period",
-            "0s");
+            "0s",
+            "endpoints.all.enabled", // management is not public
+            false);
     return ApplicationContext.builder()
         .properties(settings)
-        .beanConfigurations(BeanConfiguration.disabled("io.micronaut.management")) // not public
         .deduceEnvironment(false)
         .environmentPropertySource(false)
         .banner(false);
