@@ -179,14 +179,25 @@ public final class Signatures {
     byte[] der = key.getEncoded();
     Ed25519.PublicPoint point =
         Ed25519.validatePublicKeyPartialExport(der, der.length - Ed25519.PUBLIC_KEY_SIZE);
+    // RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them.
     return point == null
-        ? verifyWithWeakKey(digest, signed, key)
+        ? verifyWithJdk(digest, signed, key)
         : Ed25519.verify(
             Utils.toArray(signed), 0, point, Utils.toArray(digest), 0, digest.remaining());
   }
 
-  /** RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them. */
-  private static boolean verifyWithWeakKey(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
+  /**
+   * Like {@link #isSignedBy(UpdateSubmitted, ByteBuffer)}, but the JDK must agree. It refuses some
+   * crafted signatures that RFC 8032 allows, so stored logs may have rejected them.
+   */
+  public static boolean isStrictlySignedBy(UpdateSubmitted submission, ByteBuffer key) {
+    return isSignedBy(submission, key)
+        && (!key.hasRemaining()
+            || verifyWithJdk(
+                ContentDigest.of(submission), submission.getSignature(), publicKey(key)));
+  }
+
+  private static boolean verifyWithJdk(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
     try {
       Signature signature = Signature.getInstance(ALGORITHM);
       signature.initVerify(key);

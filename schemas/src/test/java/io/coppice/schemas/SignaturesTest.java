@@ -2,11 +2,15 @@ package io.coppice.schemas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.bouncycastle.util.Arrays.reverse;
 
+import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
+import java.security.MessageDigest;
 import java.security.PublicKey;
 import java.security.Signature;
+import java.security.interfaces.EdECPrivateKey;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -60,6 +64,31 @@ class SignaturesTest {
 
     assertThat(Signatures.isSigned(digest, signature, key)).isTrue();
     assertThat(Signatures.isSigned(digest, signature.put(32, (byte) 1), key)).isFalse();
+  }
+
+  /** R has order 4, and S = H(R, A, M) a. Only the equation with the cofactor holds. */
+  @Test
+  void aCraftedSignatureIsValidButNotStrictly() throws Exception {
+    UpdateSubmitted submission = submission();
+    ByteBuffer key = Signatures.encode(keys.getPublic());
+    MessageDigest sha512 = MessageDigest.getInstance("SHA-512");
+    byte[] secret =
+        Arrays.copyOf(
+            sha512.digest(((EdECPrivateKey) keys.getPrivate()).getBytes().orElseThrow()), 32);
+    secret[0] &= (byte) 0xf8;
+    secret[31] = (byte) ((secret[31] & 0x7f) | 0x40);
+    sha512.update(new byte[32]);
+    sha512.update(key.slice(12, 32));
+    sha512.update(ContentDigest.of(submission));
+    BigInteger order = new BigInteger("27742317777372353535851937790883648493").setBit(252);
+    BigInteger s =
+        new BigInteger(1, reverse(sha512.digest()))
+            .multiply(new BigInteger(1, reverse(secret)))
+            .mod(order);
+    submission.setSignature(ByteBuffer.allocate(64).put(32, reverse(s.toByteArray())));
+
+    assertThat(Signatures.isSignedBy(submission, key)).isTrue();
+    assertThat(Signatures.isStrictlySignedBy(submission, key)).isFalse();
   }
 
   @Test

@@ -139,7 +139,7 @@ final class SubmissionVerifier implements AutoCloseable {
     }
     if (rejected.getReason() == RejectReason.BAD_SIGNATURE
         && agent != null
-        && isSigned(submission.value(), agent)) {
+        && Signatures.isStrictlySignedBy(submission.value(), agent.getPublicKey())) {
       throw Violation.at(
           rejection.record(),
           "reason",
