@@ -96,10 +96,10 @@
     <!-- Tests tagged "slow" run in the profile "faults" only. -->
     <tests.run/>
     <tests.leave-out>slow</tests.leave-out>
+    <!-- Large pages save about a tenth of the CPU time; only Linux has them. Loading classes must not cause full collections. -->
+    <test.jvm.memory>-XX:+UseSerialGC -Xmx3g -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:MetaspaceSize=256m</test.jvm.memory>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
-    <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
-    <!-- Classes of system tests that run at once. The fast ones mostly wait; three slow ones keep two cores busy. -->
-    <test.classes>6</test.classes>
+    <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.jvm.memory} -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
     <!-- Most tests are too short for Java's optimising compiler. Without it, the code cache would shrink to 48 MB. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
     <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic and cryptography. -->
@@ -872,7 +872,6 @@
       <properties>
         <tests.run>slow</tests.run>
         <tests.leave-out/>
-        <test.classes>3</test.classes>
         <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
       </properties>
     </profile>

@@ -13,6 +13,11 @@
   <name>Coppice: system tests</name>
   <description>Tests that need a whole ring: brokers, aggregators, pruning services and agents.</description>
 
+  <properties>
+    <!-- Classes that run at once. Four keep two cores busy. -->
+    <test.classes>4</test.classes>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
@@ -76,7 +81,7 @@
         <configuration>
           <!-- Partners collect garbage to keep their own process small; here that would halt all tests.
                The list of classes is for cli/console/archive-classes. -->
-          <argLine>${test.jvm.args} ${test.jvm.arithmetic} -Xms2g -XX:+DisableExplicitGC -XX:DumpLoadedClassList=target/loaded-classes.txt</argLine>
+          <argLine>${test.jvm.args} ${test.jvm.compiler} -Xms2g -XX:+DisableExplicitGC -XX:DumpLoadedClassList=target/loaded-classes.txt</argLine>
           <!-- These tests wait a lot, so several classes run at once. They share a JVM, which loads and compiles Kafka only once. -->
           <properties>
             <configurationParameters>

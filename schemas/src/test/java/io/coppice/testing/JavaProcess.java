@@ -21,12 +21,23 @@ import java.util.stream.Stream;
  */
 public final class JavaProcess implements AutoCloseable {
 
-  /** Most processes live for seconds, so a quick start matters more than speed. */
+  /**
+   * Most processes live for seconds, so a quick start matters more than speed. Only Linux has large
+   * pages.
+   */
+  public static final List<String> QUICK_START =
+      List.of(
+          "-XX:TieredStopAtLevel=1",
+          "-XX:MetaspaceSize=128m",
+          "-XX:+IgnoreUnrecognizedVMOptions",
+          "-XX:+UseTransparentHugePages",
+          "-Xlog:pagesize=off",
+          "-Xlog:pagesize=off:stderr");
+
   private static final List<String> JVM =
       List.of(
           "--enable-native-access=ALL-UNNAMED",
           "--sun-misc-unsafe-memory-access=allow",
-          "-XX:TieredStopAtLevel=1",
           "-XX:+UseSerialGC",
           "-XX:+UseCompactObjectHeaders",
           "-XX:-UsePerfData",
@@ -109,6 +120,7 @@ public final class JavaProcess implements AutoCloseable {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(JVM);
+    command.addAll(QUICK_START);
     command.addAll(jvmArguments);
     command.add("-Xmx" + heapMegabytes + "m");
     command.addAll(classPathOptions());

@@ -61,6 +61,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -70,6 +71,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** What every registered algorithm must fulfil, in each kind of run that it allows. */
 @Tag("slow")
+@Order(3)
 @ExtendWith(SharedCluster.class)
 class AlgorithmContractTest {
 

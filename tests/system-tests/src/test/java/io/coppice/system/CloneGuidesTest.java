@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** As {@link GuidesTest}, for the guides that need no coalition. Their readers work in a clone. */
 @Tag("slow")
+@Order(3)
 @ExtendWith(SharedCluster.class)
 class CloneGuidesTest {
 

@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the demo as a process and kills it. Restarted, it resumes with the same keys. */
 @Tag("slow")
+@Order(3)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class DemoProcessTest {
 

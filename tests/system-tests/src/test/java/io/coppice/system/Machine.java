@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandThread;
 import io.coppice.testing.Await;
+import io.coppice.testing.JavaProcess;
 import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
@@ -22,7 +23,8 @@ import java.util.Map;
 final class Machine implements AutoCloseable {
 
   /** Commands are too short for Java's optimising compiler, and to write an archive of classes. */
-  private static final String JAVA_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:-AutoCreateSharedArchive";
+  private static final String JAVA_OPTIONS =
+      String.join(" ", JavaProcess.QUICK_START) + " -XX:-AutoCreateSharedArchive";
 
   private static final boolean ONLY_PROCESSES = System.getProperty("coppice.processes") != null;
 

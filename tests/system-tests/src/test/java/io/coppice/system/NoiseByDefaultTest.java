@@ -10,11 +10,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Three hospitals with 150 patients each press Enter when they are asked about noise. */
 @Tag("slow")
+@Order(3)
 class NoiseByDefaultTest extends CoalitionStory {
 
   private static final List<String> NAMES = List.of("north", "east", "west");

@@ -11,11 +11,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Five partners train with noise, and come and go. Nobody gives the run a command. */
 @Tag("slow")
+@Order(3)
 class OutagesTest extends CoalitionStory {
 
   private static final String HEAD = "age,crp,pulse,weight,label";

@@ -15,7 +15,6 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -24,7 +23,6 @@ import org.junit.jupiter.api.Test;
  * that knows all three.
  */
 @Tag("slow")
-@Order(1)
 class PhotosTest extends CoalitionStory {
 
   /** Stands in for MobileNet, which would have to be downloaded. */

@@ -53,6 +53,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -62,6 +63,7 @@ import org.nd4j.linalg.factory.Nd4j;
 
 /** Partners take part with PyTorch scripts of their own, through a relay. */
 @Tag("slow")
+@Order(3)
 @ExtendWith(SharedCluster.class)
 class PythonPartnersTest {
 
@@ -547,9 +549,7 @@ class PythonPartnersTest {
             .redirectErrorStream(true)
             .redirectOutput(
                 ProcessBuilder.Redirect.appendTo(directory.resolve(name + ".log").toFile()));
-    builder
-        .environment()
-        .put("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1"); // these runs are short
+    builder.environment().put("COPPICE_JAVA_OPTS", String.join(" ", JavaProcess.QUICK_START));
     builder.environment().putAll(environment);
     Process process = builder.start();
     try (OutputStream answers = process.getOutputStream()) {
