@@ -14,6 +14,7 @@ import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Topic;
+import io.coppice.testing.Await;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
@@ -38,6 +39,7 @@ class CommandsTest {
     RunDefinition run = define("commanded");
     kafka.command(run.id(), RunAction.STOP, "the lab moves", "ann@desk");
     kafka.command(run.id(), RunAction.RESUME, "", "");
+    awaitCommands(run, 2);
     try (LogReader reader = new LogReader(kafka.cluster());
         EvidenceSource log = new KafkaEvidence(kafka)) {
       int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.COMMANDS));
@@ -59,6 +61,7 @@ class CommandsTest {
   void findsRecordsIfTheClockIsHalfAMinuteFast() throws Exception {
     RunDefinition run = define("ahead");
     kafka.command(run.id(), RunAction.STOP, "", "");
+    awaitCommands(run, 1);
     List<LogReader.Entry> found = new ArrayList<>();
     kafka.read(run, Topic.COMMANDS, System.currentTimeMillis() + 30_000, found::add);
     assertThat(found).hasSize(1);
@@ -74,6 +77,18 @@ class CommandsTest {
     assertThatThrownBy(() -> kafka.command("unharmed", RunAction.STOP, reason, ""))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("The reason of a command may have at most 500 characters, not 501.");
+  }
+
+  /** A commit returns before readers see its records. */
+  private static void awaitCommands(RunDefinition run, int count) {
+    Await.until(
+        "the commands are visible",
+        () -> {
+          List<LogReader.Entry> visible = new ArrayList<>();
+          kafka.read(run, Topic.COMMANDS, run.since(), visible::add);
+          return visible.size() >= count;
+        },
+        () -> "");
   }
 
   private static RunDefinition define(String id) throws Exception {

@@ -196,9 +196,7 @@ class DemoLogTest {
   private void verifiesAllRunsIfNoneIsNamed() throws Exception {
     EventLog kafka = EventLog.of(log);
     kafka.define(Definitions.run("second").build());
-    while (kafka.find(Optional.of("second")).isEmpty()) {
-      Thread.sleep(10); // The broker ends a transaction after its answer.
-    }
+
     assertThat(onLog("audit", "verify", "--quiet").out())
         .contains("Run " + run + " is verified.")
         .endsWith("Run second is verified so far: no round is closed yet.\n");

@@ -146,6 +146,7 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
         "Run %s already exists; choose another id.",
         run.getRunId());
     String id = run.getRunId();
+    long since;
     try (TransactionalWriter writer = writer(id)) {
       writer.begin();
       if (run.getModel() != null) {
@@ -157,8 +158,11 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
         }
       }
       writer.sendByRun(Topic.RUNS, serdes.runs, id, run);
-      return RunDefinition.of(run, writer.commit());
+      since = writer.commit();
     }
+    // A commit returns before readers see its records. The next writer with its id waits for that.
+    writer(id).close();
+    return RunDefinition.of(run, since);
   }
 
   private TransactionalWriter writer(String runId) {
