@@ -10,6 +10,7 @@ import io.coppice.learning.model.ParameterTensor.Role;
 import java.util.Arrays;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -134,6 +135,7 @@ class ArchitectureTest {
     "vgg11, fc3, WEIGHT, 0.42967",
     "vgg11, fc1, BIAS, 0.044194"
   })
+  @Tag("slow")
   void initialParametersFillTheRangeOfTheirLayer(
       String network, String layer, Role role, double bound) {
     Architecture architecture = new Architecture(network, 3, 32, 32, 10);
@@ -154,6 +156,7 @@ class ArchitectureTest {
   }
 
   @Test
+  @Tag("slow")
   void resnet18StartsWithANormalDistribution() {
     Architecture resnet = new Architecture("resnet18", 3, 32, 32, 10);
     float[] parameters = InitialParameters.of(resnet, 5);

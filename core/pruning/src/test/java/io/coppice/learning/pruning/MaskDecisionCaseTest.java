@@ -7,6 +7,7 @@ import io.coppice.learning.data.DataFormatException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,6 +61,7 @@ class MaskDecisionCaseTest {
   }
 
   @Test
+  @Tag("slow")
   void readsLargeNetworks() {
     String weights = "AACAPwAA".repeat(3_000_000);
     assertThatThrownBy(() -> read(VALID.replace("\"AACAPwAAAEA=\"", '"' + weights + '"')))

@@ -15,6 +15,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -101,6 +102,7 @@ class LabelLeaksTest {
   }
 
   @Test
+  @Tag("slow")
   void isSilentAboutChanceInSmallWideTables() throws IOException {
     String header =
         IntStream.range(0, 300).mapToObj(c -> "c" + c + ",").collect(Collectors.joining());
