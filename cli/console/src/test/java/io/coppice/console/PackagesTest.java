@@ -35,7 +35,7 @@ class PackagesTest {
             "dpsgd", "NoiseDefaults",
             "solve", "Pretrained|DefinitionBuilder",
             "statistics",
-                "DataDefaults|NoiseDefaults|StatisticsRun|Demo|VerifiedStatistics|StatisticsCommand|AuditController");
+                "DataDefaults|NoiseDefaults|StatisticsRun|Federation|VerifiedStatistics|StatisticsCommand|AuditController");
     assertThat(Algorithm.all()).hasSizeGreaterThanOrEqualTo(4);
     for (Algorithm algorithm : Algorithm.all()) {
       String own = algorithm.getClass().getPackageName();
