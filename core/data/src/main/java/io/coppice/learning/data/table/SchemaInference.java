@@ -7,6 +7,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Vocabulary;
 import io.coppice.learning.data.table.ColumnSchema.Kind;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
@@ -33,6 +34,9 @@ public final class SchemaInference {
 
   /** So few whole numbers may be codes. */
   private static final int FEW = 20;
+
+  /** A feature whose listed values cover this share of its cells needs no second look. */
+  private static final double NEARLY_ALL = 0.95;
 
   private final Dataset data;
   private final TableSamples samples;
@@ -106,7 +110,11 @@ public final class SchemaInference {
   private String line(Column column) {
     Kind kind = kind(column);
     List<String> items =
-        kind == Kind.NUMBER ? range(column) : kind == Kind.CATEGORY ? values(column) : List.of();
+        kind == Kind.NUMBER
+            ? range(column)
+            : kind == Kind.CATEGORY
+                ? frequent(column).stream().map(SchemaInference::quoted).toList()
+                : List.of();
     return "  %s: {kind: %s%s}%s\n"
         .formatted(
             quoted(column.title()),
@@ -151,7 +159,9 @@ public final class SchemaInference {
       return Optional.of("these rows show too little; give its kind, and its range or values");
     }
     if (kind == Kind.CATEGORY) {
-      return Optional.of("rare values are left out").filter(_ -> items.size() < column.different());
+      int listed = column.original().count(new Vocabulary(frequent(column))::contains);
+      return Optional.of("rare values are left out")
+          .filter(_ -> listed < (isLabel(column) ? 1 : NEARLY_ALL) * column.filled());
     }
     if (!isLabel(column) && data.personColumn().isEmpty() && comesInBlocks(column)) {
       return Optional.of("if these numbers identify people, write {kind: person}");
@@ -193,13 +203,11 @@ public final class SchemaInference {
             BigDecimal.valueOf(found.high() + room).setScale(decimals, RoundingMode.CEILING)));
   }
 
-  private List<String> values(Column column) {
+  private List<String> frequent(Column column) {
     if (proposed.ignored().contains(column.name())) {
       return List.of();
     }
-    List<String> frequent =
-        new TableReview(samples, data, data.grouping(), new Notes()).frequent(column.original());
-    return frequent.stream().map(SchemaInference::quoted).toList();
+    return new TableReview(samples, data, data.grouping(), new Notes()).frequent(column.original());
   }
 
   /** A string of JSON is one of YAML, too. */
