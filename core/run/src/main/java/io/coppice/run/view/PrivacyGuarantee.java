@@ -67,7 +67,7 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
     limits.add(
         "Not covered: other runs on the same records, test data, and "
             + (hasHistograms || run.countsRawValues()
-                ? "the operator's own table, which supplied the categories and value ranges."
+                ? "any real rows that supplied the categories and value ranges."
                 : "the means, categories and class shares in the definition."));
     return new PrivacyGuarantee(muSquared, limits);
   }

@@ -11,6 +11,7 @@ import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import java.util.Arrays;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,6 +32,7 @@ public final class SchemaSkew {
 
   private static final double FEW_UNKNOWN = 0.01;
   private static final double MANY_UNKNOWN = 0.05;
+  private static final double LONGEST_TAIL = 0.2;
 
   /** Data have left the knots if this share of them is outside by this share of the range. */
   private static final double BEYOND = 0.1;
@@ -61,7 +63,9 @@ public final class SchemaSkew {
         String name = category.name();
         Predicate<String> isUnknown = category.unknownWords();
         int unknown = column.get().count(isUnknown);
-        if (unknown > 0 && unknown < FEW_UNKNOWN * column.get().size()) {
+        if (unknown > 0
+            && (unknown < FEW_UNKNOWN * column.get().size()
+                || lacksOnlyTail(category, column.get()))) {
           notes.addItem(
               "Rare categories that the run does not know are treated as 'other': %s.",
               format("%s (%,d of the rows)", name, unknown));
@@ -177,10 +181,23 @@ public final class SchemaSkew {
     }
   }
 
+  /** No list of diagnoses has all rare ones, and mapping those to other codes would do harm. */
+  private static boolean lacksOnlyTail(Feature.Category run, Column column) {
+    Predicate<String> isUnknown = run.unknownWords();
+    IntSummaryStatistics rows =
+        column.counts().entrySet().stream()
+            .filter(word -> isUnknown.test(word.getKey()))
+            .mapToInt(Map.Entry::getValue)
+            .summaryStatistics();
+    return run.values().size() >= ColumnRole.MANY
+        && rows.getMax() < FEW_UNKNOWN * column.size()
+        && rows.getSum() < LONGEST_TAIL * column.size();
+  }
+
   /** Others may read an agent's log, so this shows none of its words. */
   private static void compare(Feature.Category run, Column column, Notes warnings) {
     int unknown = column.count(run.unknownWords());
-    if (unknown > MANY_UNKNOWN * column.size()) {
+    if (unknown > MANY_UNKNOWN * column.size() && !lacksOnlyTail(run, column)) {
       warnings.warnItem(
           UNKNOWN,
           "Many values are categories that the run does not know: %s.",

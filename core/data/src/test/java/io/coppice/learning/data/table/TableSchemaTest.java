@@ -252,6 +252,19 @@ schema:
         .contains("cow");
   }
 
+  @ParameterizedTest
+  @CsvSource({"100, 20, false", "100, 1, true", "500, 100, true"})
+  void aTailOfRareCodesIsNoWarning(int rows, int codes, boolean warns) throws IOException {
+    Feature listed =
+        new Feature.Category("icd9", IntStream.range(0, 60).mapToObj(String::valueOf).toList());
+    Dataset data = table("icd9", 1000, i -> i < rows ? 100 + i % codes : i % 60);
+    assertThat(
+            SchemaSkew.unknownWords(data, data.spec().withColumns(List.of(listed)))
+                .getFirst()
+                .isWarning())
+        .isEqualTo(warns);
+  }
+
   @Test
   void aGuessedSchemaShowsNoRareValueAndStartsARun() throws IOException {
     Dataset data =
