@@ -701,9 +701,12 @@
         </plugins>
       </build>
     </profile>
-    <!-- For .ci/run. Error Prone takes about as long as the compiler itself. -->
+    <!-- Static analysis slows down the build, so only CI has it by default. -->
     <profile>
       <id>error-prone</id>
+      <activation>
+        <property><name>env.CI</name></property>
+      </activation>
       <build>
         <plugins>
           <plugin>
