@@ -13,6 +13,11 @@
   <name>Coppice: relay</name>
   <description>Lets partners take part through one HTTPS address.</description>
 
+  <properties>
+    <!-- A test must fill an eighth of the heap before the relay closes its idle connections. -->
+    <test.jvm.heap>1g</test.jvm.heap>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
