@@ -40,14 +40,14 @@ def found(trial, coppice, own, test, bits_per_second=None):
     partners, links = [], []
     for name, data in zip(PARTNERS, own):
         options = ["--data", data, "--max-epsilon", "none"]
-        # What --noise optional and --trust-operator store. Older versions lack these options.
+        # Stored answers, which every version reads: noise is optional, and any recipe is allowed.
         (trial.directory / name).mkdir()
         (trial.directory / name / "noise").write_text("no\n")
         (trial.directory / name / "any-recipe").write_text("yes\n")
         if bits_per_second:
             links.append(trial.enter_context(ThinLink(port, bits_per_second)))
             options += ["--proxy", f"http://{links[-1].address}"]
-        partners.append(trial.start(coppice, "join", f"{name}.invitation", *options, answers="yes\nyes\nno\n"))
+        partners.append(trial.start(coppice, "join", f"{name}.invitation", *options, answers="yes\n" * 3))
     for partner in partners:
         partner.wait_for(r"Ready\.")
     return host, partners, links

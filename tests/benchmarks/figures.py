@@ -246,15 +246,19 @@ def save(figure, file):
 
 
 def write_untrained(pruned, file, seed):
-    """Writes the layers of an exported network with random weights, as PyTorch draws them."""
+    """Writes the layers of an exported conv2 with random weights, drawn as those of conv2 are.
+
+    With PyTorch's default for linear layers, this rival would learn far more slowly.
+    """
     model = onnx.load(pruned)
     tensors = {tensor.name: tensor for tensor in model.graph.initializer}
     random = np.random.default_rng(seed)
     for node in model.graph.node:
         if node.op_type in ("Conv", "Gemm"):
             weight, bias = (tensors[name] for name in node.input[1:])
-            bound = np.sqrt(bias.dims[0] / np.prod(weight.dims))
-            for tensor in weight, bias:
+            by_inputs = np.sqrt(bias.dims[0] / np.prod(weight.dims))
+            of_weight = np.sqrt(6 / bias.dims[0]) if node.op_type == "Gemm" else by_inputs
+            for tensor, bound in (weight, of_weight), (bias, by_inputs):
                 values = random.uniform(-bound, bound, tensor.dims).astype(np.float32)
                 tensor.CopyFrom(onnx.numpy_helper.from_array(values, tensor.name))
     del model.metadata_props[:]  # otherwise Coppice would take it for a trained model
