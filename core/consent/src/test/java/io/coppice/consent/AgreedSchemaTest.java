@@ -231,6 +231,8 @@ class AgreedSchemaTest {
     "patient, 7, 'keep: [patient]', 69",
     "donor, yes, '', 69",
     "ward_id, 7, '', 69",
+    "doctor_id, 7, '', 69",
+    "batch no, 7, '', 69",
     "discharge_type_id, 7, '', 69"
   })
   void anIdentifierThatWasEmptyAtConsentGroupsRows(
@@ -243,6 +245,15 @@ class AgreedSchemaTest {
     IntStream.range(0, 9).forEach(i -> lines.add(name + "," + i + ",1,f,ill"));
     restartWith(lines);
     assertThat(restartWith(lines).newest().records()).hasNumberOfRows(records);
+  }
+
+  @Test
+  void anIdentifierThatFillsLaterSplitsNoAgreedPerson() throws IOException {
+    List<String> lines = new ArrayList<>(List.of("client_id,email,x,label"));
+    IntStream.range(0, 120).forEach(i -> lines.add("C%d,,%d.5,%d".formatted(i / 2, i, i % 2)));
+    agree("a.csv", lines);
+    lines.add("C0,ann@example.org,1.5,0");
+    assertThat(restartWith(lines).newest().records()).hasNumberOfRows(60);
   }
 
   @Test

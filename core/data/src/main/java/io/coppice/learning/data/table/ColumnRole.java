@@ -185,11 +185,14 @@ enum ColumnRole {
     return title(column).matches(PERSON);
   }
 
-  /** Whether a title such as "cow_id" or "case no" names neither places nor codes. */
+  /**
+   * Whether a title such as "cow_id" or "case no" may name people, unlike known places, things and
+   * codes.
+   */
   static boolean isKey(String column) {
     String title = title(column);
     return title.matches(ID + "|.+ (nr|no|nbr|number|key)")
-        && !title.matches(PLACE)
+        && !title.matches(String.join("|", PLACE, THING, SERIES, NOUN.formatted("batch|lot")))
         && !Codes.areNamedBy(title);
   }
 

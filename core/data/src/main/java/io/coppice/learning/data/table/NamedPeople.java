@@ -192,16 +192,14 @@ public final class NamedPeople extends SampleGroups {
   private Optional<Column> namedBy(int sample) {
     int row = rows[sample];
     Predicate<Column> hasName = column -> !isMissing(column.text(row));
-    Optional<Column> agreed = person.filter(hasName);
-    return agreed
-        .filter(column -> column.role() != ColumnRole.THINGS)
+    return person
+        .filter(hasName)
         .or(
             () ->
                 lateNames.stream()
                     .filter(hasName)
                     .filter(column -> !ColumnRole.isAnswer(column.text(row)))
                     .findFirst())
-        .or(() -> agreed)
         .or(
             () ->
                 laterRepeats.keySet().stream()
