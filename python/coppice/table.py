@@ -47,6 +47,8 @@ def encode(table: Table, definition: Record, among: Sequence[int] | None = None)
     columns = (definition.get("data") or {}).get("columns", [])
     if not columns or len({_text(column["name"]) for column in columns}) < len(columns):
         raise ValueError("a table needs a run with data.columns, each only once")
+    if table.targets is not None and (codes := definition["data"].get("labelGaps")):
+        print(f"Warning: the labels {', '.join(codes)} mean 'missing'; remove such rows from your table.", flush=True)
     inputs = []
     for column in columns:
         if (cells := table.cells.get(_text(column["name"]))) is None:
@@ -117,11 +119,12 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
 
 
 def _without_outer_gaps(values: Floats, used: Floats, gaps: Floats) -> Floats:
-    """A rare code such as 999 must not be rounded to a real value. Inner gaps could pick single people."""
+    """A rare code such as 999 must not be rounded to a real value. Nearer gaps could pick single people."""
     known, decoded = np.sort(used[~np.isnan(used)]), values.copy()
     if len(known) >= MIN_PEOPLE:
         high = known[-MIN_PEOPLE]
-        decoded[np.isin(values, gaps) & ((values < min(known[MIN_PEOPLE - 1], high)) | (values > high))] = np.nan
+        low = min(known[MIN_PEOPLE - 1], high)
+        decoded[np.isin(values, gaps) & ((values < low - (high - low)) | (values > high + (high - low)))] = np.nan
     return decoded
 
 

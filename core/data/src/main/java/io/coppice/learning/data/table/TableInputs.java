@@ -149,12 +149,12 @@ record TableInputs(
   }
 
   /**
-   * A rare code such as 999 must not be rounded to a real value. Between the values that five
-   * people reach, a gap counts only after rounding, or it could pick single people.
+   * A rare code such as 999 must not be rounded to a real value. Near the values that five people
+   * reach, a gap counts only after rounding, or it could pick single people.
    */
   private static DoubleUnaryOperator rounding(
       Feature.Number number, float[] cells, long[] persons) {
-    Bounds common = Bounds.of(i -> cells[i], persons).orElse(Bounds.NONE);
+    Bounds common = Bounds.of(i -> cells[i], persons).orElse(Bounds.NONE).widened();
     DoubleUnaryOperator decoded =
         cell -> cell < common.low() || cell > common.high() ? number.value((float) cell) : cell;
     return decoded.andThen(
