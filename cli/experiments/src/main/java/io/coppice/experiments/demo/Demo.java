@@ -225,10 +225,7 @@ public record Demo(
           "%s%s",
           PrivacyGuarantee.WITHOUT_NOISE,
           run.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
-      int unused =
-          shares.stream()
-              .mapToInt(own -> own.train().size() - own.preprocess(run).train().size())
-              .sum();
+      int unused = shares.stream().mapToInt(own -> unusedSamples(run, own)).sum();
       if (unused > 0) {
         out.println(
             Diagnostic.warning(
@@ -238,6 +235,13 @@ public record Demo(
                 Figures.count(unused, "sample")));
       }
     }
+  }
+
+  /** The samples that neither train nor validate. */
+  private static int unusedSamples(RunDefinition run, AgentData own) {
+    AgentData used = own.preprocess(run);
+    int validating = run.holdsOut() ? used.holdOut().map(Dataset::size).orElse(0) : 0;
+    return own.train().size() - used.train().size() - validating;
   }
 
   /** Repeats the demo without noise, compares the two models, and returns that run's figures. */
