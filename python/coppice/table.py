@@ -120,7 +120,8 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
 
 def _without_outer_gaps(values: Floats, used: Floats, gaps: Floats) -> Floats:
     """A rare code such as 999 must not be rounded to a real value. Nearer gaps could pick single people."""
-    known, decoded = np.sort(used[~np.isnan(used)]), values.copy()
+    known = np.sort(used[~np.isnan(used)])
+    decoded: Floats = values.copy()
     if len(known) >= MIN_PEOPLE:
         high = known[-MIN_PEOPLE]
         low = min(known[MIN_PEOPLE - 1], high)
