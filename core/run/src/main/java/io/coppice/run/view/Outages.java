@@ -70,7 +70,8 @@ public final class Outages {
     return Stream.of(
             sentence("Partners were missing from the sums: %s.", partners),
             sentence(
-                "Dropped rounds, which count towards epsilon but changed nothing: %s.", dropped))
+                "Dropped rounds, which count towards epsilon but changed nothing: no. %s.",
+                dropped))
         .flatMap(Optional::stream)
         .reduce((one, more) -> one + " " + more);
   }

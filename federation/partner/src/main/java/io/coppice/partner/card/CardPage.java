@@ -5,6 +5,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.Resources;
+import io.coppice.common.Shell;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.Images;
@@ -225,7 +226,7 @@ final class CardPage {
   private void thresholds(JsonNode label) {
     add(
         "<figure><figcaption>With <code>coppice predict --threshold %s=P</code>, this class is predicted once its probability reaches P.</figcaption>",
-        label.path("name"));
+        Shell.quoted(label.path("name").asText()));
     add(
         "<table><tr class=soft><th>threshold P<th>recall of %s<th>precision<th>overall accuracy",
         label.path("name"));
