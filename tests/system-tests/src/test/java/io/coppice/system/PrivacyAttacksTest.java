@@ -479,6 +479,8 @@ class PrivacyAttacksTest {
           Map.entry("UpdateShard.weight", Field.SAME),
           Map.entry("UpdateShard.encoding", Field.SAME),
           Map.entry("UpdateShard.valueCount", Field.PUBLIC),
+          // Large rounds repeat the key and the signature here, which are public anyway.
+          Map.entry("UpdateShard.signed", Field.NEVER),
           Map.entry("UpdateShard.values", Field.RANDOM),
           Map.entry("AgentRound.round", Field.SAME),
           Map.entry("AgentRound.agentId", Field.PUBLIC),

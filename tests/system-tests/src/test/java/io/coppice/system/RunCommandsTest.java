@@ -327,7 +327,8 @@ class RunCommandsTest {
     CommandRun dry =
         CommandRun.of("run", "start", "--no-privacy", "--file", file.toString(), "--dry-run");
     assertThat(dry.exitCode()).isZero();
-    assertThat(dry.out()).startsWith("The definition is valid.").contains("rounds 3");
+    assertThat(dry.out())
+        .containsSubsequence("shard-values", "\nThe definition is valid.", "rounds 3");
   }
 
   @Test
