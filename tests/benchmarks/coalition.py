@@ -60,10 +60,11 @@ def start_run(trial, coppice, *options):
 def overhead(trial, coppice, table):
     """Counts from 'run start'."""
     *own, test = deal(trial, table)
-    host, partners, _ = found(trial, coppice, own, test)
+    host, partners, links = found(trial, coppice, own, test, FAST_LINK)
     requests = trial.enter_context(kafka_requests(host))
     idle = sum(program.cpu_seconds() for program in (host, *partners))
-    run = start_run(trial, coppice, "--data", test)
+    # This network trains alike in all versions, and no validation ends it early.
+    run = start_run(trial, coppice, "--data", test, "--model", "tabular", "--set", "evaluation.patience=0")
     run.wait_for(rf"^round {WARM_ROUND}\b")
     early = requests()
     run.wait_for(rf"^round {trial.rounds - 1}\b")
@@ -79,6 +80,7 @@ def overhead(trial, coppice, table):
         figures[f"seconds until all {stage}"] = max(it.start + it.printed(pattern)[0][0] for it in partners) - run.start
         figures[f"CPU seconds until all {stage}"] = sum(it.cpu_seconds() for it in (host, run, *partners)) - idle
     return figures | {
+        "kB of a partner per round": sum(sum(it.up) + sum(it.down) for it in links) / len(links) / trial.rounds / 1e3,
         "peak memory of a partner, MB": max(partner.peak_rss() for partner in partners),
         "peak memory of the host, MB": host.peak_rss(),
         "score": float(run.printed(SCORE)[-1][1][2]),
