@@ -122,7 +122,8 @@ services:
       start_interval: 1s # the others wait for it
       test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/19092"]
 
-  # Apicurio Registry, with Confluent's API at /apis/ccompat/v7. It keeps its schemas in Kafka, beside the records that need them.
+  # Apicurio Registry, with Confluent's API at /apis/ccompat/v7.
+  # It keeps its schemas in Kafka, beside the records that need them.
   registry:
     <<: *service
     image: apicurio/apicurio-registry:3.3.3

@@ -97,7 +97,8 @@
     <tests.run/>
     <tests.leave-out>slow</tests.leave-out>
     <test.jvm.heap>3g</test.jvm.heap>
-    <!-- Large pages save about a tenth of the CPU time; only Linux has them. Loading classes must not cause full collections. -->
+    <!-- Large pages save about a tenth of the CPU time; only Linux has them.
+         Loading classes must not cause full collections. -->
     <test.jvm.memory>-XX:+UseSerialGC -Xmx${test.jvm.heap} -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:MetaspaceSize=256m</test.jvm.memory>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.jvm.memory} -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>

@@ -103,7 +103,8 @@
       <id>faults</id>
       <build>
         <plugins>
-          <!-- The registry of docker-compose.yml, for ApicurioTest. This version of the plugin needs none of its POMs. -->
+          <!-- The registry of docker-compose.yml, for ApicurioTest.
+               This version of the plugin needs none of its POMs. -->
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-dependency-plugin</artifactId>
