@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
@@ -58,13 +59,18 @@ final class PredictionWriter {
     model.classes().forEach(name -> titles.add("p_" + name));
     titles.add("warning");
     for (int i = 0; i < keys.size(); i++) {
-      String title = keys.get(i);
-      while (title.equals(DIAGNOSTICS) || titles.contains(title)) {
-        title = "input_" + title;
-      }
-      titles.add(i, title);
+      titles.add(i, freeTitle(keys.get(i), titles::contains));
     }
     return titles;
+  }
+
+  /** Renames a column of the input that collides with one of the answer. */
+  private static String freeTitle(String wanted, Predicate<String> isTaken) {
+    String title = wanted;
+    while (title.equals(DIAGNOSTICS) || isTaken.test(title)) {
+      title = "input_" + title;
+    }
+    return title;
   }
 
   List<String> titles() {
@@ -104,17 +110,8 @@ final class PredictionWriter {
     own.put("warning", warning(prediction));
     name.ifPresent(text -> own.put("model", text));
     Map<String, Object> row = new LinkedHashMap<>(place);
-    answer
-        .copied()
-        .forEach(
-            (title, value) -> {
-              while (title.equals(DIAGNOSTICS)
-                  || own.containsKey(title)
-                  || row.containsKey(title)) {
-                title = "input_" + title;
-              }
-              row.put(title, value);
-            });
+    Predicate<String> isTaken = title -> own.containsKey(title) || row.containsKey(title);
+    answer.copied().forEach((title, value) -> row.put(freeTitle(title, isTaken), value));
     row.putAll(own);
     return row;
   }

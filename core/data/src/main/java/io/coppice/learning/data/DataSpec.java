@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -230,8 +231,7 @@ public record DataSpec(
   /** The same for a network that scales its input itself. */
   public DataSpec unscaled() {
     List<Feature> raw = columns.stream().map(Feature::unscaled).toList();
-    return new DataSpec(
-        label, classes, shares, raw, ignored, null, null, leftOut, pictures, target, labelGaps);
+    return withColumns(raw).scaledBy(new PixelScaling(List.of(), List.of()));
   }
 
   /** The same with one input for each column of numbers. */
@@ -263,98 +263,64 @@ public record DataSpec(
 
   /** The same with other codes for a missing label. */
   public DataSpec withLabelGaps(List<String> codes) {
-    return new DataSpec(
-        label,
-        classes,
-        shares,
-        columns,
-        ignored,
-        means,
-        deviations,
-        leftOut,
-        pictures,
-        target,
-        codes);
+    return edited(copy -> copy.labelGaps = codes);
   }
 
   /** The same with other columns. */
   public DataSpec withColumns(List<Feature> other) {
-    return new DataSpec(
-        label,
-        classes,
-        shares,
-        other,
-        ignored,
-        means,
-        deviations,
-        leftOut,
-        pictures,
-        target,
-        labelGaps);
+    return edited(copy -> copy.columns = other);
   }
 
   /** The same for images or arrays that are scaled like this. */
   public DataSpec scaledBy(PixelScaling scaling) {
-    return new DataSpec(
-        label,
-        classes,
-        shares,
-        columns,
-        ignored,
-        scaling.means(),
-        scaling.deviations(),
-        leftOut,
-        pictures,
-        target,
-        labelGaps);
+    return edited(copy -> copy.scaling = scaling);
   }
 
   /** The same with other classes, and the share of each. */
   public DataSpec with(List<String> names, List<Double> known) {
-    return new DataSpec(
-        label,
-        names,
-        known,
-        columns,
-        ignored,
-        means,
-        deviations,
-        leftOut,
-        pictures,
-        target,
-        labelGaps);
+    return edited(
+        copy -> {
+          copy.classes = names;
+          copy.shares = known;
+        });
   }
 
   /** The same, but with a number to predict instead of classes. */
   public DataSpec predicting(Target number) {
-    return new DataSpec(
-        label,
-        null,
-        null,
-        columns,
-        ignored,
-        means,
-        deviations,
-        leftOut,
-        pictures,
-        Optional.of(number),
-        labelGaps);
+    return with(List.of(), List.of()).edited(copy -> copy.target = Optional.of(number));
   }
 
   /** The same for images in this format. */
   public DataSpec with(ImageFormat format) {
+    return edited(copy -> copy.pictures = Optional.of(format));
+  }
+
+  /** The components that a copy may change. */
+  private final class Copy {
+    List<String> classes = classes();
+    List<Double> shares = shares();
+    List<Feature> columns = columns();
+    PixelScaling scaling = scaling();
+    Optional<ImageFormat> pictures = pictures();
+    Optional<Target> target = target();
+    List<String> labelGaps = labelGaps();
+  }
+
+  private DataSpec edited(Consumer<Copy> edit) {
+    Copy copy = new Copy();
+    edit.accept(copy);
     return new DataSpec(
         label,
-        classes,
-        shares,
-        columns,
+        copy.classes,
+        copy.shares,
+        copy.columns,
         ignored,
-        means,
-        deviations,
+        copy.scaling.means(),
+        copy.scaling.deviations(),
         leftOut,
-        Optional.of(format),
-        target,
-        labelGaps);
+        copy.pictures,
+        copy.target,
+        copy.labelGaps);
   }
 
   /** Whether the classes are numbers from 0, which need no names. */

@@ -148,23 +148,16 @@ public final class NoisyHistograms {
       if (finer.get(c) instanceof Feature.Category category && table.size() > 0) {
         finer.set(
             c, new Feature.Category(category.name(), category.values(), category.gaps(), false));
-      } else if (finer.get(c) instanceof Feature.Number number && number.declared()) {
-        finer.set(
-            c,
-            number.with(number.ramps().map(own -> own.withLinear(proposed.target().isPresent()))));
-      } else if (finer.get(c) instanceof Feature.Number number) {
+      } else if (finer.get(c) instanceof Feature.Number number && !number.declared()) {
         SortedMap<Double, Long> counts = new TreeMap<>();
         groups.get(c).stream()
             .filter(group -> Float.isFinite(group.number()))
             .forEach(group -> counts.merge((double) group.number(), group.rows(), Long::sum));
         var ramps = PiecewiseLinearEncoding.withAtMost(ASKED_RAMPS, counts, 0);
-        finer.set(
-            c,
-            number.with(
-                ramps.or(number::ramps).map(own -> own.withLinear(proposed.target().isPresent()))));
+        finer.set(c, number.with(ramps.or(number::ramps)));
       }
     }
-    return proposed.withColumns(finer).with(proposed.classes(), List.of());
+    return proposed.withColumns(finer).withLinearInputs().with(proposed.classes(), List.of());
   }
 
   /** The number of values in the sum. */

@@ -120,13 +120,10 @@ public final class Track {
   void moveTo(Box found, long millis) {
     double passed = Math.max(1, millis - lastAt);
     double rate = Math.clamp(passed / SPEED_MILLIS, 1.0 / frames++, 1);
-    across +=
-        rate * (shift(last.left(), last.right(), found.left(), found.right()) / passed - across);
-    down += rate * (shift(last.top(), last.bottom(), found.top(), found.bottom()) / passed - down);
-    if (2 * Math.abs(shift(place.left(), place.right(), found.left(), found.right()))
-            > found.width()
-        || 2 * Math.abs(shift(place.top(), place.bottom(), found.top(), found.bottom()))
-            > found.height()) {
+    across += rate * (shiftAcross(last, found) / passed - across);
+    down += rate * (shiftDown(last, found) / passed - down);
+    if (2 * Math.abs(shiftAcross(place, found)) > found.width()
+        || 2 * Math.abs(shiftDown(place, found)) > found.height()) {
       place = found;
       placeAt = millis;
     }
@@ -138,13 +135,15 @@ public final class Track {
 
   /** Between the centres of two boxes. */
   static double distance(Box from, Box to) {
-    return Math.hypot(
-        shift(from.left(), from.right(), to.left(), to.right()),
-        shift(from.top(), from.bottom(), to.top(), to.bottom()));
+    return Math.hypot(shiftAcross(from, to), shiftDown(from, to));
   }
 
-  private static double shift(int from, int to, int newFrom, int newTo) {
-    return (newFrom - from + newTo - to) / 2.0;
+  private static double shiftAcross(Box from, Box to) {
+    return (to.left() - from.left() + to.right() - from.right()) / 2.0;
+  }
+
+  private static double shiftDown(Box from, Box to) {
+    return (to.top() - from.top() + to.bottom() - from.bottom()) / 2.0;
   }
 
   /**

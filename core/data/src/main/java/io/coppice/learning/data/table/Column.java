@@ -104,7 +104,7 @@ final class Column {
       if (!agreed.get().words()) {
         forgetWords();
       }
-    } else if (options.together().equals(Optional.of(title))) {
+    } else if (options.groupsBy(title)) {
       role = ColumnRole.TOGETHER;
     } else if (isKept) {
       role = ColumnRole.VALUES;

@@ -76,6 +76,14 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
         : Math.clamp(number, range.getFirst().floatValue(), range.getLast().floatValue());
   }
 
+  /** The values without codes for gaps, in the words of the coalition. */
+  Stream<String> categories(String title, TableOptions options) {
+    return values.stream()
+        .filter(Predicate.not(options.missingValues(title)::contain))
+        .map(options.mapping().translation(options.mapping().name(title)))
+        .distinct();
+  }
+
   /** The feature of a complete column, with the names of the coalition. */
   Feature feature(String title, TableOptions options) {
     String name = options.mapping().name(title);
@@ -83,13 +91,6 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
         ? Feature.Number.ofRange(name, range.getFirst(), range.getLast())
             .withGaps(options.missingValues(title).codes())
         : new Feature.Category(
-            name,
-            values.stream()
-                .filter(Predicate.not(options.missingValues(title)::contain))
-                .map(options.mapping().translation(name))
-                .distinct()
-                .toList(),
-            options.missingValues(title).listed(),
-            true);
+            name, categories(title, options).toList(), options.missingValues(title).listed(), true);
   }
 }

@@ -31,7 +31,7 @@ public final class RowEncoder {
 
   public RowEncoder(DataSpec model) {
     this.model = model;
-    width = model.columns().stream().mapToInt(Feature::inputs).sum();
+    width = model.inputs();
     for (Feature feature : model.columns()) {
       switch (feature) {
         case Feature.Category own -> categories.put(own.name(), new Vocabulary(own.values()));

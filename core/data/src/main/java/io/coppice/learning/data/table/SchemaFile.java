@@ -7,7 +7,6 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
-import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.Target;
 import java.nio.file.Files;
@@ -18,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -74,12 +72,8 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
                 () ->
                     new IllegalArgumentException(
                         "'label: COLUMN' must name a column of the schema."));
-    ColumnSchema outcome = columns.remove(label);
-    columns
-        .keySet()
-        .removeIf(
-            title ->
-                options.ignore().contains(title) || options.together().equals(Optional.of(title)));
+    columns.remove(label);
+    columns.keySet().removeIf(title -> options.ignore().contains(title) || options.groupsBy(title));
     columns.values().removeIf(column -> column.kind().role != ColumnRole.VALUES);
 
     options
@@ -106,7 +100,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
         labelled(
             DataSpec.ofColumns(Optional.of(options.mapping().name(label)), features, open)
                 .withLabelGaps(options.missingValues(label).listed()),
-            outcome,
+            label,
             options);
 
     List<String> names = columns.keySet().stream().map(options.mapping()::name).toList();
@@ -149,16 +143,14 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
     }
   }
 
-  private static DataSpec labelled(DataSpec spec, ColumnSchema label, TableOptions options) {
+  private static DataSpec labelled(DataSpec spec, String title, TableOptions options) {
+    ColumnSchema label = options.schema().column(title).orElseThrow();
     if (!label.range().isEmpty() && options.ranges().isEmpty()) {
       return spec.predicting(Target.ofRange(label.range().getFirst(), label.range().getLast()));
     }
     Stream<String> names =
         options.ranges().isEmpty()
-            ? label.values().stream()
-                .filter(Predicate.not(MissingValues.with(spec.labelGaps())::contain))
-                .map(options.mapping().translation(spec.label().orElseThrow()))
-                .map(options.mapping().classTranslation())
+            ? label.categories(title, options).map(options.mapping().classTranslation())
             : Stream.concat(Stream.of(Double.NEGATIVE_INFINITY), options.ranges().stream())
                 .map(limit -> ClassColumn.range(limit.floatValue(), options.ranges()));
     List<String> classes = names.distinct().sorted(Labels.BY_NUMBER_OR_NAME).toList();

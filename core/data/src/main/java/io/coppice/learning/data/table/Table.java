@@ -28,10 +28,10 @@ import java.util.stream.Stream;
  * row may have an image.
  */
 /*
- *  A table on its way to a network: Datasets finds the files, TableReader fills a Table, TableSamples
- *  adds the classes, and Dataset.preprocess asks for TableInputs, the numbers that a run wants. TableReview
- *  suggests what a run should do with each column. Role tells names from features, and People
- *  keeps the rows of one name together.
+ * A table on its way to a network: Datasets finds the files, TableReader fills a Table, and
+ * TableSamples adds the classes. Dataset.preprocess asks for TableInputs, the numbers that a run
+ * wants. TableReview suggests what a run should do with each column. ColumnRole tells names from
+ * features, and NamedPeople keeps the rows of one name together.
  */
 public final class Table {
 
@@ -313,7 +313,7 @@ public final class Table {
   }
 
   private Column newColumn(String name) {
-    boolean isChosen = options.together().equals(Optional.of(name));
+    boolean isChosen = options.groupsBy(name);
     Column column = new Column(name, mayNameImages || isChosen || ColumnRole.mayName(name));
     column.follow(options);
     return column;

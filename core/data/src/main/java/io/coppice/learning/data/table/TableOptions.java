@@ -146,7 +146,7 @@ public record TableOptions(
   String about(String title) {
     return List.of(
             keep.contains(title),
-            together.equals(Optional.of(title)),
+            groupsBy(title),
             schema.column(title).map(column -> column.kind().toString()).orElse(""),
             decimal.orElse(""),
             gaps,
@@ -154,11 +154,16 @@ public record TableOptions(
         .toString();
   }
 
+  /** Whether {@link #together} names this column. */
+  boolean groupsBy(String title) {
+    return together.equals(Optional.of(title));
+  }
+
   /** Whether the owner has written anything about a column. */
   boolean mentions(String title) {
     return keep.contains(title)
         || ignore.contains(title)
-        || together.equals(Optional.of(title))
+        || groupsBy(title)
         || schema.column(title).isPresent()
         || !mapping.name(title).equals(title);
   }
