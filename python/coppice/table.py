@@ -47,8 +47,8 @@ def encode(table: Table, definition: Record, among: Sequence[int] | None = None)
     columns = (definition.get("data") or {}).get("columns", [])
     if not columns or len({_text(column["name"]) for column in columns}) < len(columns):
         raise ValueError("a table needs a run with data.columns, each only once")
-    if table.targets is not None and (codes := definition["data"].get("labelGaps")):
-        print(f"Warning: the labels {', '.join(codes)} mean 'missing'; remove such rows from your table.", flush=True)
+    if table.targets is not None and among is None and definition["data"].get("labelGaps"):
+        _warn_of_label_gaps(table.targets, definition["data"])
     inputs = []
     for column in columns:
         if (cells := table.cells.get(_text(column["name"]))) is None:
@@ -56,6 +56,17 @@ def encode(table: Table, definition: Record, among: Sequence[int] | None = None)
         cells = ["" if cell.lower() in MISSING else cell for cell in cells]
         inputs += (_words if column["kind"] == "CATEGORY" else _numbers)(cells, column, among)
     return np.stack(inputs, 1).astype(np.float32)
+
+
+def _warn_of_label_gaps(targets: Any, data: Record) -> None:
+    """The operator chooses the codes, so skipping rows or refusing would tell whether a label occurs."""
+    codes, found = data["labelGaps"], ""
+    if (mean := data.get("targetMean")) is not None:
+        scaled = [(float(code) - mean) / data["targetDeviation"] for code in codes if NUMBER.fullmatch(code)]
+        if count := np.isclose(targets.reshape(-1, 1), scaled).sum():
+            found = f" {count} of your targets are such codes, and would count as real numbers."
+    print(f"Warning: the labels {', '.join(codes)} mean 'missing'; remove such rows from your table.{found}",
+          flush=True)
 
 
 def _text(cell: Any) -> str:

@@ -78,3 +78,13 @@ def test_says_what_does_not_fit(capsys: pytest.CaptureFixture[str]) -> None:
     assert "data.columns" in partner(range(60)).prepare({"data": None})
     assert "inputs of [2, 1]" in partner(["1,5", 2]).prepare(ramps(0, 1))
     assert "x: 1 cells, such as '1,5', are not numbers" in capsys.readouterr().out
+
+
+def test_counts_the_targets_that_are_codes_once(capsys: pytest.CaptureFixture[str]) -> None:
+    definition = ramps(0, 1)
+    definition["data"] |= {"labelGaps": ["-999", "refused"], "targetMean": 50, "targetDeviation": 7}
+    table = Table({"x": range(3)}, (np.array([-999, 60, -999], np.float32) - 50) / 7)
+    encode(table, definition)
+    assert "2 of your targets are such codes" in capsys.readouterr().out
+    encode(table, definition, range(3))
+    assert not capsys.readouterr().out
