@@ -62,7 +62,8 @@ public record StatisticsQuery(DataSpec spec) {
                 ? category
                 : new Feature.Category(name, ANY, category.gaps(), category.declared()));
       } else if (mayHelpElsewhere(table, name)) {
-        columns.add(new Feature.Category(name, ANY));
+        List<String> gaps = TableSamples.of(table).map(rows -> rows.gaps(name)).orElse(List.of());
+        columns.add(new Feature.Category(name, ANY, gaps, false));
         ignored.remove(name);
       }
     }

@@ -5,6 +5,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.MissingValues;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
@@ -169,7 +170,11 @@ public record TableStatistics(
                   numbers.moments().deviation(),
                   OptionalDouble.empty(),
                   PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns))
-              .withGaps(question instanceof Feature.Number number ? number.gaps() : List.of());
+              .withGaps(
+                  switch (question) {
+                    case Feature.Number number -> number.gaps();
+                    case Feature.Category category -> MissingValues.with(category.gaps()).codes();
+                  });
     };
   }
 

@@ -300,6 +300,11 @@ public record TableSamples(
     return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.isLikelyName(column);
   }
 
+  /** The owner's codes for a missing value in a column. */
+  public List<String> gaps(String column) {
+    return table.column(column).missingValues().listed();
+  }
+
   /** Whether nobody has chosen the label. */
   public boolean isLabelGuessed() {
     return table.options().label().isEmpty();

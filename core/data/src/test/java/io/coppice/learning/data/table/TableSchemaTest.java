@@ -127,6 +127,21 @@ class TableSchemaTest {
             new RowEncoder(spec).inputs(List.of(new RowReader(spec).read(Map.of("crp", 99)))));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"99", "5"})
+  void gapsStayIfOnlyThePartnersShowThatAColumnHasNumbers(String cell) throws IOException {
+    options("gaps: [99]");
+    Dataset own = table("x,crp", 400, i -> i % 30 + ".5," + (i % 8 == 0 ? "99" : cell));
+    options("");
+    Dataset partner = table("x,crp", 400, i -> i % 30 + ".5," + (i % 8 == 0 ? 99 : i % 40));
+    DataSpec spec =
+        StatisticsQuery.of(own, own.spec()).ask(List.of(partner), false).proposal().spec();
+
+    Feature.Number crp = (Feature.Number) spec.columns().getLast();
+    assertThat(crp.mean()).isCloseTo(20, within(1.0));
+    assertThat(crp.value(99)).isNaN();
+  }
+
   private SchemaFile operators(String yaml) throws IOException {
     return SchemaFile.read(
         Files.writeString(directory.resolve("schema.yaml"), yaml), Optional.empty());
