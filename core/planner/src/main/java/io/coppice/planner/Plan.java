@@ -65,7 +65,7 @@ public record Plan(
 
   /** Prints the settings that follow from the facts or the algorithm, and why. */
   public void explain(PrintWriter out) {
-    explain("Settings chosen for these data (change them with --set)", Origin.PLANNER, 25, out);
+    explain("Settings chosen for this run (change them with --set)", Origin.PLANNER, 25, out);
     explain(
         "Settings that follow from "
             + (RunDefinition.hasDifferentialPrivacy(definition)

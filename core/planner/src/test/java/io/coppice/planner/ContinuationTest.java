@@ -96,7 +96,8 @@ class ContinuationTest {
                 TrainingRun.newBuilder(run.definition())
                     .setSeed(0)
                     .setModel(first.getModel())
-                    .build()))
+                    .build(),
+                _ -> false))
         .isEmpty();
   }
 

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.TrainingRun;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -36,6 +39,33 @@ class ShardDefaultsTest {
         TrainingRun.newBuilder(planned).setSpread(false).setShardValues(65_536).build();
 
     assertThat(planned.getSpread()).isTrue();
-    assertThat(SettingsText.difference(older, planned)).isEmpty();
+    assertThat(SettingsText.difference(older, planned, _ -> false)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "shard-values=1000 | shard-values 65536, not 1000",
+        "spread=true | spread false, not true",
+        "spread=false |"
+      })
+  void theUsersOwnValuesMustMatchARunThatWasNotSpread(String setting, String difference) {
+    TrainingRun planned = plan(6, setting);
+    TrainingRun older =
+        TrainingRun.newBuilder(planned).setSpread(false).setShardValues(65_536).build();
+
+    assertThat(SettingsText.difference(older, planned, new Overrides().set(setting)::has))
+        .isEqualTo(Optional.ofNullable(difference));
+  }
+
+  @Test
+  void theExplanationOfARunWithoutDataMentionsNone() {
+    StringWriter out = new StringWriter();
+    Overrides given = new Overrides().set("privacy=false").set("agents.expected=6");
+
+    RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).explain(new PrintWriter(out));
+
+    assertThat(out.toString()).contains("shard-values").doesNotContain("these data");
   }
 }

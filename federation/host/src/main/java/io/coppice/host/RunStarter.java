@@ -185,7 +185,7 @@ public final class RunStarter {
     }
     plan.explain(details);
     TrainingRun run = plan.named(id);
-    return publish(run, plan.weights(run), options.data(), List.of());
+    return publish(given, run, plan.weights(run), options.data(), List.of());
   }
 
   Optional<RunDefinition> startNext(Overrides given, NextRun next)
@@ -211,7 +211,7 @@ public final class RunStarter {
     var weights = next.addWeights(run);
     tell(plan);
     plan.explain(details);
-    return publish(run, weights, data, next.runs());
+    return publish(given, run, weights, data, next.runs());
   }
 
   /**
@@ -303,6 +303,7 @@ public final class RunStarter {
   }
 
   private Optional<RunDefinition> publish(
+      Overrides given,
       TrainingRun run,
       IntFunction<List<CheckpointShard>> weights,
       Optional<Path> data,
@@ -317,7 +318,7 @@ public final class RunStarter {
     EventLog log = EventLog.of(cluster.config());
     Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
     if (existing.isPresent()) {
-      accept(existing.get(), run);
+      accept(existing.get(), run, given);
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
       return existing;
     }
@@ -438,14 +439,14 @@ public final class RunStarter {
   }
 
   /** Checks that an existing run has the same definition. */
-  private void accept(RunDefinition existing, TrainingRun run) {
+  private void accept(RunDefinition existing, TrainingRun run, Overrides given) {
     if (!options.ifAbsent()) {
       throw UserError.badInput(
           "Run %s already exists: choose another id with --run, or add --if-absent to keep it.",
           existing.id());
     }
     Failures.throwIf(
-        SettingsText.difference(existing.definition(), run),
+        SettingsText.difference(existing.definition(), run, given::has),
         difference ->
             UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }

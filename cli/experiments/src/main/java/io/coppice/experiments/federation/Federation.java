@@ -142,7 +142,8 @@ public final class Federation implements AutoCloseable {
       return log.define(run, weights);
     }
     Failures.throwIf(
-        SettingsText.difference(existing.get().definition(), run),
+        SettingsText.difference(
+            existing.get().definition(), run, setting -> setting.isChanged(run)),
         setting ->
             UserError.badInput(
                 "%s run %s with %s: give the same options as then, or another %s.",
