@@ -6,6 +6,7 @@ import io.coppice.shaded.confluent.kafka.schemaregistry.client.SchemaRegistryCli
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.exceptions.RestClientException;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -35,8 +36,18 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   private static final Map<String, String> TIMEOUTS =
       Map.of("http.connect.timeout.ms", "5000", "http.read.timeout.ms", "10000");
 
+  private static final Duration LOADING_TIME = Duration.ofSeconds(15);
+  private static final Duration RETRY_PAUSE = Duration.ofMillis(250);
+  private static final Duration BETWEEN_CHECKS = Duration.ofSeconds(1);
+  private static final Duration BETWEEN_WAITS = Duration.ofMinutes(2);
+
   private final String url;
   private final SchemaRegistryClient client;
+  private final Duration loadingTime;
+
+  // Both are values of System.nanoTime().
+  private long nextCheckNanos = System.nanoTime();
+  private long loadedNanos;
 
   /**
    * @param url one URL, or several separated by commas
@@ -44,6 +55,11 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
    *     http.connect.timeout.ms} (5 s) and {@code http.read.timeout.ms} (10 s)
    */
   public ConfluentSchemaRegistry(String url, Map<String, ?> properties) {
+    this(url, properties, LOADING_TIME);
+  }
+
+  ConfluentSchemaRegistry(String url, Map<String, ?> properties, Duration loadingTime) {
+    this.loadingTime = loadingTime;
     this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
@@ -86,21 +102,58 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         e);
   }
 
+  /** Waits up to 15 s for a registry without any subject, because it may still be loading. */
   @Override
   public Schema schemaOf(int id) {
     try {
-      return new Schema.Parser().parse(send(() -> client.getSchemaById(id)).canonicalString());
-    } catch (RestClientException e) {
-      if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
-        return ReleasedSchemas.schemaOf(id)
-            .orElseThrow(
-                () ->
-                    new UnknownSchemaException(
-                        "The schema registry at " + url + " has no schema with id " + id + ".", e));
+      Optional<Schema> schema = lookUp(id);
+      while (schema.isEmpty() && mayBeLoading()) {
+        Thread.sleep(RETRY_PAUSE);
+        schema = lookUp(id);
       }
-      throw refused(e, "did not return the schema with id " + id);
+      return schema.orElseThrow(
+          () ->
+              new UnknownSchemaException(
+                  "The schema registry at " + url + " has no schema with id " + id + ".", null));
     } catch (IOException e) {
       throw unreachable(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new UnreachableException("The schema registry at " + url + " has no schemas yet.", e);
+    }
+  }
+
+  private Optional<Schema> lookUp(int id) throws IOException {
+    try {
+      return Optional.of(
+          new Schema.Parser().parse(send(() -> client.getSchemaById(id)).canonicalString()));
+    } catch (RestClientException e) {
+      if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
+        return ReleasedSchemas.schemaOf(id);
+      }
+      throw refused(e, "did not return the schema with id " + id);
+    }
+  }
+
+  /**
+   * A restarted Apicurio answers before it has its schemas. Anybody can write records with unknown
+   * ids, so only an empty registry starts a wait, and all ids share that wait.
+   */
+  private synchronized boolean mayBeLoading() throws IOException {
+    if (System.nanoTime() - nextCheckNanos >= 0) {
+      boolean isEmpty = isEmpty();
+      long now = System.nanoTime();
+      loadedNanos = isEmpty ? now + loadingTime.toNanos() : now;
+      nextCheckNanos = now + (isEmpty ? BETWEEN_WAITS : BETWEEN_CHECKS).toNanos();
+    }
+    return System.nanoTime() - loadedNanos < 0;
+  }
+
+  private boolean isEmpty() throws IOException {
+    try {
+      return send(() -> client.getAllSubjects()).isEmpty();
+    } catch (RestClientException _) {
+      return false; // not every client may list subjects
     }
   }
 

@@ -4,13 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.avro.Schema;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -35,10 +38,7 @@ class ConfluentSchemaRegistryTest {
         exchange -> {
           exchange.getRequestBody().readAllBytes();
           authorization = exchange.getRequestHeaders().getFirst("Authorization");
-          byte[] bytes = body.getBytes(UTF_8);
-          exchange.sendResponseHeaders(404, bytes.length);
-          exchange.getResponseBody().write(bytes);
-          exchange.close();
+          answer(exchange, 404, body);
         });
     server.start();
     url = "http://127.0.0.1:" + server.getAddress().getPort();
@@ -108,6 +108,57 @@ class ConfluentSchemaRegistryTest {
                 .find("mine-value", Schema.create(Schema.Type.INT)))
         .isEmpty();
     assertThat(authorization).isEqualTo(header);
+  }
+
+  @Test
+  void waitsForARegistryThatIsStillLoading() {
+    AtomicInteger requests = serve("[]", 3);
+
+    assertThat(registry().schemaOf(7)).isEqualTo(Schema.create(Schema.Type.INT));
+    assertThat(requests).hasValue(3);
+  }
+
+  @Test
+  void unknownIdsDoNotWaitForALoadedRegistry() {
+    AtomicInteger requests = serve("[\"runs-value\"]", Integer.MAX_VALUE);
+
+    assertThatExceptionOfType(UnknownSchemaException.class)
+        .isThrownBy(() -> registry().schemaOf(7));
+    assertThat(requests).hasValue(1);
+  }
+
+  @Test
+  void unknownIdsShareOneWaitForAnEmptyRegistry() {
+    AtomicInteger requests = serve("[]", Integer.MAX_VALUE);
+    var registry = new ConfluentSchemaRegistry(url, Map.of(), Duration.ofMillis(300));
+    assertThatExceptionOfType(UnknownSchemaException.class).isThrownBy(() -> registry.schemaOf(7));
+    requests.set(0);
+
+    assertThatExceptionOfType(UnknownSchemaException.class).isThrownBy(() -> registry.schemaOf(8));
+    assertThat(requests).hasValue(1);
+  }
+
+  /** Counts the requests for schemas, and has a schema from one of them on. */
+  private AtomicInteger serve(String subjects, int firstSuccess) {
+    AtomicInteger requests = new AtomicInteger();
+    server.createContext("/subjects", exchange -> answer(exchange, 200, subjects));
+    server.createContext(
+        "/schemas",
+        exchange -> {
+          if (requests.incrementAndGet() < firstSuccess) {
+            answer(exchange, 404, "{\"error_code\": 40403, \"message\": \"Schema not found\"}");
+          } else {
+            answer(exchange, 200, "{\"schema\": \"\\\"int\\\"\"}");
+          }
+        });
+    return requests;
+  }
+
+  private static void answer(HttpExchange exchange, int status, String text) throws IOException {
+    byte[] bytes = text.getBytes(UTF_8);
+    exchange.sendResponseHeaders(status, bytes.length);
+    exchange.getResponseBody().write(bytes);
+    exchange.close();
   }
 
   private SchemaRegistry registry() {
