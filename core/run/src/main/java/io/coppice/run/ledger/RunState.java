@@ -104,6 +104,11 @@ public final class RunState {
 
   private List<String> silent = List.of();
 
+  /**
+   * Holds until the next entry. An overdue round would otherwise scan all agents for each record.
+   */
+  private boolean isNobodyLeftToAsk;
+
   /** The state before the first ledger entry. */
   public RunState(RunDefinition run) {
     this(run, initial(), new TreeMap<>(), new TreeMap<>(), null);
@@ -255,6 +260,7 @@ public final class RunState {
         "event",
         accepts ? "The run is already accepted." : "The ledger must start with RunAccepted.");
     silent = List.of();
+    isNobodyLeftToAsk = false;
     switch (event) {
       case LedgerEvent.Accepted _ -> progress.setPhase(Phase.STARTING);
       case LedgerEvent.Joined(var agent) -> join(agent);
@@ -889,7 +895,8 @@ public final class RunState {
   public Optional<RoundOpened> opening(Instant at) {
     boolean again = phase() == Phase.ROUND_OPEN;
     boolean ready = hasKeepers() && !isVoid() && phase() != Phase.UNBLINDING;
-    if (isOver()
+    if (isNobodyLeftToAsk
+        || isOver()
         || isStopped()
         || !ready
         || agents.size() < run.definition().getParticipation().getQuorum()) {
@@ -899,6 +906,7 @@ public final class RunState {
     boolean initial = RunDefinition.isProposal(round);
     List<String> asked = initial ? List.of(pruningTurns().getFirst()) : participantsOf(round);
     if (asked.isEmpty() || (again && !initial && asked.size() == participants.size())) {
+      isNobodyLeftToAsk = true;
       return Optional.empty();
     }
     long deadlineMillis = RunDefinition.deadlineMillis(run.definition(), round);

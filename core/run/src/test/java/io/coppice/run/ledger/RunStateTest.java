@@ -44,6 +44,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -210,6 +211,30 @@ class RunStateTest {
   }
 
   // Joining
+
+  @Test
+  void aRoundThatHasAskedEverybodySearchesAgainOnlyAfterAnEntry() {
+    var agents =
+        new TreeMap<String, Agent>() {
+          int scans;
+
+          @Override
+          public Set<Map.Entry<String, Agent>> entrySet() {
+            scans++;
+            return super.entrySet();
+          }
+        };
+    run = new RunState(run.run(), RunState.initial(), agents, new TreeMap<>(), null);
+    start("a", "b");
+    assertThat(run.opening(DEADLINE)).isEmpty();
+    int scans = agents.scans;
+
+    assertThat(run.opening(DEADLINE)).isEmpty();
+    assertThat(agents.scans).isPositive().isEqualTo(scans);
+
+    join("c");
+    assertThat(run.opening(DEADLINE).orElseThrow().getParticipants()).contains("c");
+  }
 
   @Test
   void theFirstKeyOfAnAgentCounts() {
