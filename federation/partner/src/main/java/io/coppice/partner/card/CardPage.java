@@ -81,6 +81,7 @@ final class CardPage {
             + ", "
             + Figures.count(card.path("activeParameters").asLong(), "active parameter"));
     size(card);
+    fact("Remarks", card.path("assessment").asText());
     add("</dl>");
     JsonNode own = card.path("own");
     boolean isUnseen = own.path("unseen").asBoolean();
@@ -96,6 +97,11 @@ final class CardPage {
             + (card.at("/public/prunedSince").asBoolean()
                 ? " The model was pruned once more after this test."
                 : ""));
+    if (card.has("validation")) {
+      add(
+          "<h2>On the partners' held-out rows</h2><p>The common model has %s; guessing has 1.</p>",
+          card.get("validation"));
+    }
     if (own.path("training").asBoolean()) {
       results(
           "On your training data",
@@ -129,8 +135,7 @@ final class CardPage {
     fact("Seal of the run", card.path("seal").asText());
     fact("SHA-256 of the file", card.path("sha256").asText());
     fact("Verification", card.path("verification").asText());
-    fact("On the partners' held-out rows (guessing has 1)", card.path("validation").asText());
-    fact("Remarks", card.path("assessment").asText());
+
     return html + "</dl>\n";
   }
 

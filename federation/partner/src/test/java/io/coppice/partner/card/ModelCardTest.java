@@ -143,6 +143,16 @@ class ModelCardTest {
   }
 
   @Test
+  void validationAndRemarksAreNotListedUnderPrivacy() throws IOException {
+    ModelCard card = card(1);
+    card.json().put("validation", "validation error 0.123").put("assessment", "No gain.");
+
+    assertThat(card.write(directory.resolve("m.onnx")))
+        .content(UTF_8)
+        .containsSubsequence("No gain.", "held-out rows</h2>", "error 0.123", "Privacy and origin");
+  }
+
+  @Test
   void aWrongThresholdIsRefused() {
     assertThatThrownBy(() -> card(1).setThreshold("0.2")).hasMessageContaining("write CLASS=P");
     assertThatThrownBy(() -> card(1).setThreshold("ill=0.2")).hasMessageContaining("no class ill");
