@@ -169,7 +169,12 @@ public final class TerminalApprover implements Approver {
     out.println("  * With differential privacy: " + runsWithNoise(first.limit()));
     out.println("  * Without it: " + runsWithoutNoise(first));
     if (!first.hasTrainer()) {
-      out.println("    A table's defaults are " + Steering.LIMITS + ".");
+      // The yes to this form covers these limits, so they are shown even if noise is required.
+      out.printf(
+          first.requiresNoise()
+              ? "    If you make an exception later, a table's defaults are%n    %s.%n"
+              : "    A table's defaults are %s.%n",
+          Steering.LIMITS);
     }
     out.print(
         """
