@@ -11,9 +11,10 @@ import java.util.Map;
  * far below the mean of costs or claims. All numbers here are in deviations of the target.
  */
 /*
- * Each calibration round measures the mean residual that is left, and moves the last layer by the gain of a Kalman filter. So the rounds
- * average their noise, and a coalition whose sums are mostly noise changes little. The correction is part of the weights, so the audit
- * and each partner's own check cover it.
+ * Each calibration round measures the mean residual that is left, and moves the last layer by the
+ * gain of a Kalman filter. So the rounds average their noise, and a coalition whose sums are mostly
+ * noise changes little. The correction is part of the weights, so the audit and each partner's own
+ * check cover it.
  */
 final class BiasCorrection {
 

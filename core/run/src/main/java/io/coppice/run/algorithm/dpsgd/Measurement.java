@@ -5,8 +5,9 @@ import java.util.Map;
 
 /** The aggregate of a round that measures the model instead of training it. */
 /*
- * All records add to the same few sums, which would soon exceed privacy.range. So each sum is spread over many equal copies. That
- * changes neither a record's norm nor the effect of the noise, and the scatter of the copies shows how large the noise is.
+ * All records add to the same few sums, which would soon exceed privacy.range. So each sum is
+ * spread over many equal copies. That changes neither a record's norm nor the effect of the noise,
+ * and the scatter of the copies shows how large the noise is.
  *
  * All readers must get the same bits, so docs/log-format.md#measuring-rounds fixes the arithmetic.
  */
