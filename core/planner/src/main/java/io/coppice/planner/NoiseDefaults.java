@@ -22,6 +22,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
@@ -53,6 +54,9 @@ public final class NoiseDefaults {
 
   private static final int MIN_ROUNDS = 15;
 
+  private static final Choice<String> TABLE_DP_SGD =
+      new Choice<>(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise");
+
   private NoiseDefaults() {}
 
   /** Whether {@link TableDpSgd} suits a draft for the rows of a table. */
@@ -72,7 +76,7 @@ public final class NoiseDefaults {
 
   /** Chooses algorithm and network of a draft that these defaults {@link #suit}. */
   static void chooseTraining(RunDraft draft) {
-    draft.choose(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise");
+    draft.choose(TABLE_DP_SGD);
     draft.choose(NETWORK, SHALLOW, "each weight gets noise, so fewer are better");
     draft
         .facts()
@@ -212,7 +216,7 @@ public final class NoiseDefaults {
 
     if (isTable || (wasTable && earlier.continuesFrom().isEmpty())) { // later runs inherit these
       String gentle = "budgets may leave few people";
-      draft.choose(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise");
+      draft.choose(TABLE_DP_SGD);
       draft.choose(ROUNDS, 25, gentle);
       draft.choose(SERVER_LEARNING_RATE, 0.005, gentle);
     }

@@ -80,6 +80,9 @@ public record RunDefinition(
   /** Brokers' clocks may differ by this much when a position is looked up by time. */
   public static final long CLOCK_SLACK_MILLIS = 60_000;
 
+  /** The largest share of a weight that decays in a round. */
+  public static final double MAX_DECAY = 0.1;
+
   private static final long MAX_WRITING_MILLIS = 3_600_000;
 
   /** A mask has one bit per weight and must fit into one record. */
@@ -618,7 +621,8 @@ public record RunDefinition(
     return (isSteered() || upload() != DecisionUpload.NOTHING) && decisions().contains(round);
   }
 
-  private boolean prunesNothing() {
+  /** Whether the policy is {@link #NO_PRUNING}. */
+  public boolean prunesNothing() {
     return definition.getPruning().getPolicy().equals(NO_PRUNING);
   }
 
@@ -732,7 +736,7 @@ public record RunDefinition(
   public double weightDecay(int round) {
     double perRate =
         definition.getTraining().getWeightDecay() * definition.getTraining().getLocalSteps();
-    return Math.min(0.1, perRate * learningRate(round));
+    return Math.min(MAX_DECAY, perRate * learningRate(round));
   }
 
   /** Samples that an agent processes per round. */

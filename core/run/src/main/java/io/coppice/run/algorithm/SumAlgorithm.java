@@ -142,7 +142,7 @@ public abstract class SumAlgorithm implements Algorithm {
     boolean prunes =
         run.firstRound() < 0
             || IntStream.range(0, rounds).anyMatch(run::newMaskAfter)
-            || !definition.getPruning().getPolicy().equals(RunDefinition.NO_PRUNING)
+            || !run.prunesNothing()
             || definition.getStart() != null
             || run.fleetQuantile().isPresent();
     boolean trains =

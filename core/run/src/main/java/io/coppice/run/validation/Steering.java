@@ -105,7 +105,6 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
 
   /** Whether the width may still change after a round. */
   public static boolean maySize(RunDefinition run, int round) {
-    return !run.definition().getPruning().getPolicy().equals(RunDefinition.NO_PRUNING)
-        && round < SIZING_SHARE * run.definition().getRounds();
+    return !run.prunesNothing() && round < SIZING_SHARE * run.definition().getRounds();
   }
 }

@@ -64,13 +64,13 @@ final class LocalWork implements ClientWork {
   @Override
   public long maxWeight() {
     InitialPruning initial = run.definition().getInitialPruning();
-    return Math.max(weight(), initial == null ? 0 : initial.getSamples());
+    return Math.max(weight(run, data.train()), initial == null ? 0 : initial.getSamples());
   }
 
   /** How much an update counts. */
-  private long weight() {
-    return training.getWeights() == UpdateWeights.SAMPLES
-        ? data.train().size()
+  static long weight(RunDefinition run, Dataset train) {
+    return run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
+        ? train.size()
         : run.samplesPerRound();
   }
 
@@ -110,7 +110,7 @@ final class LocalWork implements ClientWork {
           double seconds = ClientUpdate.secondsSince(start);
           int steps = update.steps();
           checkSpeed(steps, training.getLocalSteps(), seconds, turn);
-          long weight = Math.max(1, weight() * steps / training.getLocalSteps());
+          long weight = Math.max(1, weight(run, data.train()) * steps / training.getLocalSteps());
           choices = trainer.choices();
           double decay = run.weightDecay(round) * steps / training.getLocalSteps();
           return new ClientUpdate(

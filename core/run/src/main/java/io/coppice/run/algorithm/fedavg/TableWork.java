@@ -18,7 +18,6 @@ import io.coppice.run.validation.Steering;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.LocalTraining;
-import io.coppice.schemas.UpdateWeights;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Optional;
@@ -27,9 +26,6 @@ import java.util.Optional;
 final class TableWork implements ClientWork {
 
   private static final SecureRandom SECRET = new SecureRandom();
-
-  /** The largest share of a weight that decays in a round. */
-  private static final double MAX_DECAY = 0.1;
 
   private final RunDefinition run;
   private final LocalTraining training;
@@ -52,7 +48,7 @@ final class TableWork implements ClientWork {
 
   @Override
   public long maxWeight() {
-    return training.getWeights() == UpdateWeights.SAMPLES ? train.size() : run.samplesPerRound();
+    return LocalWork.weight(run, train);
   }
 
   @Override
@@ -102,7 +98,10 @@ final class TableWork implements ClientWork {
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
     double done = (double) update.steps() / training.getLocalSteps();
     double decay =
-        done * Math.min(MAX_DECAY, run.weightDecay(round) * steering.rate() * penalty(steering));
+        done
+            * Math.min(
+                RunDefinition.MAX_DECAY,
+                run.weightDecay(round) * steering.rate() * penalty(steering));
     return new ClientUpdate(
         round,
         model.maskVersion(),

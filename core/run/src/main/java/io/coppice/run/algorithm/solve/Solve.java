@@ -163,7 +163,7 @@ public final class Solve extends NetworkAlgorithm {
         cuts(run.definition())
             ? new Surgeon().schedule(run.definition()).equals(pruning.getDecisions())
                 && pruning.getTargetDensity() != null
-            : pruning.getPolicy().equals(RunDefinition.NO_PRUNING) && run.decisions().count() == 0;
+            : run.prunesNothing() && run.decisions().count() == 0;
     return isScheduled && run.firstRound() == 0 && run.definition().getStart() == null;
   }
 
