@@ -1,42 +1,45 @@
 package io.coppice.run.privacy;
 
+import java.io.ByteArrayOutputStream;
 import java.security.GeneralSecurityException;
-import javax.crypto.Mac;
+import javax.crypto.KDF;
 import javax.crypto.SecretKey;
-import javax.crypto.spec.SecretKeySpec;
+import javax.crypto.spec.HKDFParameterSpec;
 
-/**
- * HKDF-SHA256 of RFC 5869, without a salt, for keys of 32 bytes. The JDK's searches the security
- * providers for every key, which takes longer than deriving it.
- */
+/** Calls the JDK's HKDF-SHA256 (RFC 5869), without a salt, for keys of 32 bytes. */
 final class Hkdf {
 
-  private static final String HMAC = "HmacSHA256";
-  private static final SecretKey NO_SALT = new SecretKeySpec(new byte[32], HMAC);
-  private static final ThreadLocal<Mac> MAC = new ThreadLocal<>();
+  private static final int KEY_BYTES = 32;
+
+  /** Searching the security providers takes longer than deriving a key. */
+  private static final ThreadLocal<KDF> INSTANCE = new ThreadLocal<>();
 
   private Hkdf() {}
 
   /** The pseudorandom key of the concatenated parts. */
   static SecretKey extract(byte[]... material) throws GeneralSecurityException {
-    return new SecretKeySpec(hmac(NO_SALT, material).doFinal(), HMAC);
+    return derive("Generic", HKDFParameterSpec.ofExtract().addIKM(concat(material)).extractOnly());
   }
 
   /** The key for an algorithm, and for the purpose that the concatenated parts name. */
   static SecretKey expand(SecretKey extracted, String algorithm, byte[]... info)
       throws GeneralSecurityException {
-    return new SecretKeySpec(hmac(extracted, info).doFinal(new byte[] {1}), algorithm);
+    return derive(algorithm, HKDFParameterSpec.expandOnly(extracted, concat(info), KEY_BYTES));
   }
 
-  private static Mac hmac(SecretKey key, byte[]... parts) throws GeneralSecurityException {
-    if (MAC.get() == null) {
-      MAC.set(Mac.getInstance(HMAC));
+  private static SecretKey derive(String algorithm, HKDFParameterSpec step)
+      throws GeneralSecurityException {
+    if (INSTANCE.get() == null) {
+      INSTANCE.set(KDF.getInstance("HKDF-SHA256"));
     }
-    Mac mac = MAC.get();
-    mac.init(key);
+    return INSTANCE.get().deriveKey(algorithm, step);
+  }
+
+  private static byte[] concat(byte[]... parts) {
+    ByteArrayOutputStream all = new ByteArrayOutputStream();
     for (byte[] part : parts) {
-      mac.update(part);
+      all.writeBytes(part);
     }
-    return mac;
+    return all.toByteArray();
   }
 }
