@@ -62,8 +62,7 @@ public record StatisticsQuery(DataSpec spec) {
                 ? category
                 : new Feature.Category(name, ANY, category.gaps(), category.declared()));
       } else if (mayHelpElsewhere(table, name)) {
-        List<String> gaps = TableSamples.of(table).map(rows -> rows.gaps(name)).orElse(List.of());
-        columns.add(new Feature.Category(name, ANY, gaps, false));
+        columns.add(new Feature.Category(name, ANY, table.gaps(name), false));
         ignored.remove(name);
       }
     }

@@ -12,6 +12,7 @@ import io.coppice.learning.data.Target;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +29,13 @@ import java.util.stream.Stream;
  */
 public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
 
-  private record NoRows(List<String> features) implements Samples {
+  private record NoRows(List<String> features, Map<String, List<String>> gapsByName)
+      implements Samples {
+    @Override
+    public List<String> gaps(String column) {
+      return gapsByName.get(column);
+    }
+
     @Override
     public void copy(int sample, float[] target, int offset) {
       throw new IndexOutOfBoundsException("A schema has no rows.");
@@ -87,8 +94,10 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
 
     List<Feature> features = new ArrayList<>();
     List<String> open = new ArrayList<>();
+    Map<String, List<String>> gaps = new HashMap<>();
     columns.forEach(
         (title, column) -> {
+          gaps.put(options.mapping().name(title), options.missingValues(title).listed());
           if (column.isComplete()) {
             features.add(column.feature(title, options));
           } else {
@@ -107,7 +116,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
     Dataset table =
         new Dataset(
             new Dataset.Shape(names.size(), 1, options.window(), spec.outputs()),
-            new NoRows(names),
+            new NoRows(names, gaps),
             Labels.numbered("", new int[0], spec.outputs()));
     return new SchemaFile(spec, spec.target().map(table::predicting).orElse(table), options);
   }

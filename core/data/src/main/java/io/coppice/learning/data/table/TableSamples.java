@@ -300,7 +300,7 @@ public record TableSamples(
     return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.isLikelyName(column);
   }
 
-  /** The owner's codes for a missing value in a column. */
+  @Override
   public List<String> gaps(String column) {
     return table.column(column).missingValues().listed();
   }

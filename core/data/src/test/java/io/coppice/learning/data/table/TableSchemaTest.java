@@ -142,6 +142,29 @@ class TableSchemaTest {
     assertThat(crp.value(99)).isNaN();
   }
 
+  @Test
+  void gapsStayIfTheSchemaLeavesTheRangeOpen() throws IOException {
+    SchemaFile schema =
+        operators(
+            """
+            label: label
+            schema:
+              x: {kind: number, range: [0, 31]}
+              crp: {kind: number, gaps: [99]}
+              label: {kind: category, values: ["no", "yes"]}
+            """);
+    Dataset partner = table("x,crp", 400, i -> i % 30 + ".5," + (i % 8 == 0 ? 99 : i % 40));
+    DataSpec spec =
+        StatisticsQuery.of(schema.table(), schema.spec())
+            .ask(List.of(partner), false)
+            .proposal()
+            .spec();
+
+    Feature.Number crp = (Feature.Number) spec.columns().getLast();
+    assertThat(crp.mean()).isCloseTo(20, within(1.0));
+    assertThat(crp.value(99)).isNaN();
+  }
+
   private SchemaFile operators(String yaml) throws IOException {
     return SchemaFile.read(
         Files.writeString(directory.resolve("schema.yaml"), yaml), Optional.empty());
