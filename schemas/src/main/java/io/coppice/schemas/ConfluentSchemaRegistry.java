@@ -107,9 +107,13 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   public Schema schemaOf(int id) {
     try {
       Optional<Schema> schema = lookUp(id);
-      while (schema.isEmpty() && mayBeLoading()) {
-        Thread.sleep(RETRY_PAUSE);
-        schema = lookUp(id);
+      boolean isLoading = true;
+      while (schema.isEmpty() && isLoading) {
+        isLoading = mayBeLoading();
+        if (isLoading) {
+          Thread.sleep(RETRY_PAUSE);
+        }
+        schema = lookUp(id); // loading may have ended since the last answer
       }
       return schema.orElseThrow(
           () ->

@@ -119,12 +119,19 @@ class ConfluentSchemaRegistryTest {
   }
 
   @Test
+  void findsASchemaThatWasLoadedJustAfterTheFirstRequest() {
+    serve("[\"runs-value\"]", 2);
+
+    assertThat(registry().schemaOf(7)).isEqualTo(Schema.create(Schema.Type.INT));
+  }
+
+  @Test
   void unknownIdsDoNotWaitForALoadedRegistry() {
     AtomicInteger requests = serve("[\"runs-value\"]", Integer.MAX_VALUE);
 
     assertThatExceptionOfType(UnknownSchemaException.class)
         .isThrownBy(() -> registry().schemaOf(7));
-    assertThat(requests).hasValue(1);
+    assertThat(requests).hasValue(2);
   }
 
   @Test
@@ -135,7 +142,7 @@ class ConfluentSchemaRegistryTest {
     requests.set(0);
 
     assertThatExceptionOfType(UnknownSchemaException.class).isThrownBy(() -> registry.schemaOf(8));
-    assertThat(requests).hasValue(1);
+    assertThat(requests).hasValue(2);
   }
 
   /** Counts the requests for schemas, and has a schema from one of them on. */
