@@ -28,14 +28,11 @@ import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
-import io.coppice.schemas.RunAction;
-import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -267,13 +264,7 @@ final class RunPublisher extends RunWorker {
       mask.setDigest(ContentDigest.of(mask));
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);
       if (Steering.ends(run, mask)) {
-        String reason = "the partners' validation error has stopped falling";
-        writer.sendByRun(
-            Topic.COMMANDS,
-            log.serdes().commands,
-            run.id(),
-            new RunCommand(
-                run.id(), RunAction.FINISH, reason, CentralEvaluator.NAME, Instant.now(), ""));
+        finish("the partners' validation error has stopped falling");
       }
     }
     for (CheckpointShard shard : checkpoint) {

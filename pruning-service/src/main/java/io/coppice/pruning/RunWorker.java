@@ -5,10 +5,16 @@ import io.coppice.run.ledger.Phase;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.model.RunFollower;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Work on one run: reads its history, then keeps up with it.
@@ -23,6 +29,8 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
   static final int HISTORY_READERS = 4;
 
   static final Duration POLL = Duration.ofMillis(250);
+
+  private static final Logger LOG = LoggerFactory.getLogger(RunWorker.class);
 
   final EventLog log;
   final RunDefinition run;
@@ -96,4 +104,15 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
 
   /** Whether a finished run needs nothing more. */
   abstract boolean isDone();
+
+  /** Asks the coordinator to end the run, as part of the open transaction. */
+  final void finish(String reason) {
+    writer.sendByRun(
+        Topic.COMMANDS,
+        log.serdes().commands,
+        run.id(),
+        new RunCommand(
+            run.id(), RunAction.FINISH, reason, CentralEvaluator.NAME, Instant.now(), ""));
+    LOG.info("run {} should finish: {}", run.id(), reason);
+  }
 }
