@@ -143,11 +143,18 @@ final class FinishedRuns {
         return false; // its last mask may still come
       }
       say.accept(
-          Diagnostic.info(
-              "Run %s is NOT verified, so you do not get its model: %s", run.id(), e.getMessage()));
+          Diagnostic.warning(
+              "unverified-run",
+              "Run %s is NOT verified, so you do not get its model: %s",
+              run.id(),
+              e.getMessage()));
     } catch (IllegalArgumentException e) {
       say.accept(
-          Diagnostic.info("The model of %s cannot be used here: %s", run.id(), e.getMessage()));
+          Diagnostic.warning(
+              "unusable-model",
+              "The model of %s cannot be used here: %s",
+              run.id(),
+              e.getMessage()));
     } catch (IOException | UnreadableLogException e) {
       say.accept(
           Diagnostic.info(

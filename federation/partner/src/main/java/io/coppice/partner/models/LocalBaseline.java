@@ -164,7 +164,11 @@ public final class LocalBaseline {
       return sum.map(own -> card.knowing(run, own, data.newest(), false)).orElse(card);
     } catch (IllegalArgumentException e) {
       say.accept(
-          Diagnostic.info("The model of %s cannot answer 'unknown': %s", run.id(), e.getMessage()));
+          Diagnostic.warning(
+              "no-novelty-detector",
+              "The model of %s cannot answer 'unknown': %s",
+              run.id(),
+              e.getMessage()));
       return card;
     }
   }
