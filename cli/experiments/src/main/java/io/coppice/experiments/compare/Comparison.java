@@ -206,7 +206,8 @@ public final class Comparison {
     EventLog log = federation.log();
     Plan plan = plan(policy, needsSource(policy) ? source(log) : UNKNOWN);
     TrainingRun run = plan.named(runId(policy));
-    RunDefinition defined = federation.define(run, plan.weights(run), "The log holds", "--out");
+    RunDefinition defined =
+        federation.define(run, plan.weights(run), options.given, "The log holds", "--out");
     try (RunView view = new RunView(log, defined).readHistory()) {
       List<AgentData> shares = data.share(defined.definition());
       if (!view.isComplete()) {

@@ -176,7 +176,7 @@ public record Demo(
     }
     TrainingRun run = plan.named(id);
     RunDefinition defined =
-        federation.define(run, plan.weights(run), directory + " holds", "--dir");
+        federation.define(run, plan.weights(run), given, directory + " holds", "--dir");
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
     SettingsText.summary(defined).forEach(out::println);
     if (isDetailed) {

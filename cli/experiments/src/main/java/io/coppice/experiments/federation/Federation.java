@@ -23,6 +23,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.WarmUp;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.planner.LocalPartners;
+import io.coppice.planner.Overrides;
 import io.coppice.planner.SettingsText;
 import io.coppice.pruning.PruningService.TestData;
 import io.coppice.run.AgentData;
@@ -126,12 +127,17 @@ public final class Federation implements AutoCloseable {
    * The run that the log holds under the id of a wanted one; defined if there is none.
    *
    * @param weights its initial ones, for a number of partitions
+   * @param given the settings that the user has chosen
    * @param place what the message about another run begins with
    * @param option that names the directory of the log
    * @throws UserError if the log's run has other settings
    */
   public RunDefinition define(
-      TrainingRun run, IntFunction<List<CheckpointShard>> weights, String place, String option)
+      TrainingRun run,
+      IntFunction<List<CheckpointShard>> weights,
+      Overrides given,
+      String place,
+      String option)
       throws InterruptedException {
 
     if (run.getPrivacy() != null && sharedReader == null) {
@@ -142,8 +148,7 @@ public final class Federation implements AutoCloseable {
       return log.define(run, weights);
     }
     Failures.throwIf(
-        SettingsText.difference(
-            existing.get().definition(), run, setting -> setting.isChanged(run)),
+        SettingsText.difference(existing.get().definition(), run, given::has),
         setting ->
             UserError.badInput(
                 "%s run %s with %s: give the same options as then, or another %s.",
@@ -174,6 +179,7 @@ public final class Federation implements AutoCloseable {
           define(
               TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build(),
               _ -> List.of(),
+              new Overrides(),
               directory + " holds",
               option);
       out.println("Collecting statistics from the agents ...");
