@@ -142,6 +142,36 @@ class DemoProcessTest {
         .hasParent(temporary.resolve("run/sites"));
   }
 
+  @Test
+  void privateDemoShowsWhatTheNoiseCosts() throws Exception {
+    List<String> rows = new ArrayList<>(List.of("site,dose,target"));
+    Random random = new Random(1);
+    for (int row = 0; row < 6000; row++) {
+      float dose = random.nextFloat();
+      rows.add("site-" + row % 3 + "," + dose + "," + (dose + random.nextFloat() / 10));
+    }
+    Path report = temporary.resolve("report.json");
+
+    String output =
+        CommandRun.output(
+            "demo",
+            "--data=" + Files.write(temporary.resolve("doses.csv"), rows),
+            "--dir=" + temporary.resolve("run"),
+            "--report=" + report,
+            "--partition=by:site",
+            "--epsilon=3.5",
+            "--rounds=10");
+
+    assertThat(output)
+        .contains("Single records are protected (epsilon 3.5", "Verified: 30 updates")
+        .containsPattern("(?m)^  with noise: +mean absolute error \\S+, R² \\S+$")
+        .containsPattern("(?m)^  without noise: +mean absolute error \\S+, R² \\S+$");
+    JsonNode figures = new ObjectMapper().readTree(report.toFile());
+    assertThat(figures.at("/withoutNoise/final/r2").asDouble())
+        .isGreaterThan(0.9)
+        .isNotEqualTo(figures.at("/final/r2").asDouble());
+  }
+
   /**
    * Runs the demo twice in a file system of 36 MB that grows in between, and that nobody else sees.
    */

@@ -262,8 +262,8 @@ public record Demo(
     try {
       LocalData data = read.withoutNoise(purpose);
       Outcome outcome = plain.train(data, plain.prepare(data), report.isPresent());
-      say("  with noise:     %s", noisy);
-      outcome.verdict().ifPresent(verdict -> say("  without noise:  %s", verdict));
+      say("  with noise:     %s", noisy.comparableFigures());
+      outcome.verdict().ifPresent(it -> say("  without noise:  %s", it.comparableFigures()));
       return Optional.of(outcome.json());
     } catch (UserError e) {
       say("These settings and data allow no run without noise: %s", e.getMessage());

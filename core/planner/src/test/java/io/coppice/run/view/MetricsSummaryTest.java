@@ -115,6 +115,7 @@ class MetricsSummaryTest {
         .isEqualTo(
             "mean absolute error 16,428 EUR, R² 0.9600, loss 0.2500"
                 + " (always predicting the mean: error 92,552 EUR)");
+    assertThat(verdict.comparableFigures()).isEqualTo("mean absolute error 16,428 EUR, R² 0.9600");
     assertThat(verdict.recall()).isEmpty();
     assertThat(json(verdict).has("accuracy")).isFalse();
     assertThat(json(verdict).get("unit").asText()).isEqualTo("EUR");

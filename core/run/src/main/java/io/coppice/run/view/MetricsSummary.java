@@ -96,7 +96,7 @@ public final class MetricsSummary {
     List<String> figures = new ArrayList<>();
     switch (answers) {
       case ClassMetrics classes -> addClasses(classes, figures);
-      case NumberMetrics numbers -> addNumbers(numbers, figures);
+      case NumberMetrics numbers -> figures.addAll(figures(numbers));
       case null -> {
         if (isJudged()) {
           figures.add("accuracy " + decimals(evaluated.getAccuracy(), 4));
@@ -119,9 +119,11 @@ public final class MetricsSummary {
     figures.add("accuracy " + decimals(classes.accuracy(), 4));
   }
 
-  private void addNumbers(NumberMetrics numbers, List<String> figures) {
+  private List<String> figures(NumberMetrics numbers) {
+    List<String> figures = new ArrayList<>();
     figures.add("mean absolute error " + inUnit(numbers.error()));
     numbers.r2().ifPresent(r2 -> figures.add("R² " + decimals(r2, 4)));
+    return figures;
   }
 
   private String inUnit(double value) {
@@ -220,7 +222,6 @@ public final class MetricsSummary {
    * too.
    */
   boolean isWorseThan(MetricsSummary other) {
-
     double harmless = Math.max(HARMLESS_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
     return scoresClearlyBelow(other)
         || (!beats(other) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
@@ -337,7 +338,17 @@ public final class MetricsSummary {
     return String.join(", ", figures());
   }
 
-  /** The same, and what a model that ignores its input would reach. */
+  /**
+   * The figures that can be compared with another run's, as one line. The loss of predicted numbers
+   * is left out, because each run scales its targets by its own statistics.
+   */
+  public String comparableFigures() {
+    return answers instanceof NumberMetrics numbers
+        ? String.join(", ", figures(numbers))
+        : toString();
+  }
+
+  /** All figures, and what a model that ignores its input would reach. */
   public String withBaseline() {
     return this
         + switch (answers) {
