@@ -36,18 +36,12 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   private static final Map<String, String> TIMEOUTS =
       Map.of("http.connect.timeout.ms", "5000", "http.read.timeout.ms", "10000");
 
-  private static final Duration LOADING_TIME = Duration.ofSeconds(15);
-  private static final Duration RETRY_PAUSE = Duration.ofMillis(250);
+  /** Anybody can write records with unknown ids, and a list of all subjects may be long. */
   private static final Duration BETWEEN_CHECKS = Duration.ofSeconds(1);
-  private static final Duration BETWEEN_WAITS = Duration.ofMinutes(2);
 
   private final String url;
   private final SchemaRegistryClient client;
-  private final Duration loadingTime;
-
-  // Both are values of System.nanoTime().
-  private long nextCheckNanos = System.nanoTime();
-  private long loadedNanos;
+  private volatile long nextCheckNanos = System.nanoTime();
 
   /**
    * @param url one URL, or several separated by commas
@@ -55,11 +49,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
    *     http.connect.timeout.ms} (5 s) and {@code http.read.timeout.ms} (10 s)
    */
   public ConfluentSchemaRegistry(String url, Map<String, ?> properties) {
-    this(url, properties, LOADING_TIME);
-  }
-
-  ConfluentSchemaRegistry(String url, Map<String, ?> properties, Duration loadingTime) {
-    this.loadingTime = loadingTime;
     this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
@@ -102,18 +91,13 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         e);
   }
 
-  /** Waits up to 15 s for a registry without any subject, because it may still be loading. */
   @Override
   public Schema schemaOf(int id) {
     try {
       Optional<Schema> schema = lookUp(id);
-      boolean isLoading = true;
-      while (schema.isEmpty() && isLoading) {
-        isLoading = mayBeLoading();
-        if (isLoading) {
-          Thread.sleep(RETRY_PAUSE);
-        }
-        schema = lookUp(id); // loading may have ended since the last answer
+      if (schema.isEmpty()) {
+        checkLoaded();
+        schema = lookUp(id); // loading may have ended since the first answer
       }
       return schema.orElseThrow(
           () ->
@@ -121,9 +105,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
                   "The schema registry at " + url + " has no schema with id " + id + ".", null));
     } catch (IOException e) {
       throw unreachable(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new UnreachableException("The schema registry at " + url + " has no schemas yet.", e);
     }
   }
 
@@ -140,17 +121,21 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   }
 
   /**
-   * A restarted Apicurio answers before it has its schemas. Anybody can write records with unknown
-   * ids, so only an empty registry starts a wait, and all ids share that wait.
+   * A restarted Apicurio answers before it has its schemas. It counts as unreachable until then, so
+   * that readers retry a valid record instead of rejecting it.
    */
-  private synchronized boolean mayBeLoading() throws IOException {
-    if (System.nanoTime() - nextCheckNanos >= 0) {
-      boolean isEmpty = isEmpty();
-      long now = System.nanoTime();
-      loadedNanos = isEmpty ? now + loadingTime.toNanos() : now;
-      nextCheckNanos = now + (isEmpty ? BETWEEN_WAITS : BETWEEN_CHECKS).toNanos();
+  private void checkLoaded() throws IOException {
+    if (System.nanoTime() - nextCheckNanos < 0) {
+      return;
     }
-    return System.nanoTime() - loadedNanos < 0;
+    if (isEmpty()) {
+      throw new UnreachableException(
+          "The schema registry at "
+              + url
+              + " is empty: wait until it has started, or check its address.",
+          null);
+    }
+    nextCheckNanos = System.nanoTime() + BETWEEN_CHECKS.toNanos();
   }
 
   private boolean isEmpty() throws IOException {

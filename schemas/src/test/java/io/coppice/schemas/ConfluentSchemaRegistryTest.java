@@ -11,7 +11,6 @@ import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.avro.Schema;
@@ -111,11 +110,16 @@ class ConfluentSchemaRegistryTest {
   }
 
   @Test
-  void waitsForARegistryThatIsStillLoading() {
-    AtomicInteger requests = serve("[]", 3);
+  void anEmptyRegistryIsUnreachableUntilItHasLoaded() {
+    serve("[]", 4);
+    SchemaRegistry registry = registry();
 
-    assertThat(registry().schemaOf(7)).isEqualTo(Schema.create(Schema.Type.INT));
-    assertThat(requests).hasValue(3);
+    for (int attempt = 0; attempt < 3; attempt++) {
+      assertThatExceptionOfType(SchemaRegistry.UnreachableException.class)
+          .isThrownBy(() -> registry.schemaOf(7))
+          .withMessageContaining("is empty");
+    }
+    assertThat(registry.schemaOf(7)).isEqualTo(Schema.create(Schema.Type.INT));
   }
 
   @Test
@@ -135,14 +139,21 @@ class ConfluentSchemaRegistryTest {
   }
 
   @Test
-  void unknownIdsShareOneWaitForAnEmptyRegistry() {
-    AtomicInteger requests = serve("[]", Integer.MAX_VALUE);
-    var registry = new ConfluentSchemaRegistry(url, Map.of(), Duration.ofMillis(300));
-    assertThatExceptionOfType(UnknownSchemaException.class).isThrownBy(() -> registry.schemaOf(7));
-    requests.set(0);
+  void releasedSchemasAreKnownDespiteAnEmptyRegistry() {
+    serve("[]", Integer.MAX_VALUE);
+    var released = ReleasedSchemas.byId().firstEntry();
 
-    assertThatExceptionOfType(UnknownSchemaException.class).isThrownBy(() -> registry.schemaOf(8));
-    assertThat(requests).hasValue(2);
+    assertThat(registry().schemaOf(released.getKey())).isEqualTo(released.getValue());
+  }
+
+  @Test
+  void aClientRemembersItsOwnSchemasWhileTheRegistryIsPartlyLoaded() {
+    serve("[\"runs-value\"]", Integer.MAX_VALUE);
+    server.createContext("/subjects/own", exchange -> answer(exchange, 200, "{\"id\": 7}"));
+    SchemaRegistry registry = registry();
+    Schema own = Schema.create(Schema.Type.LONG);
+
+    assertThat(registry.schemaOf(registry.idOf("own", own))).isEqualTo(own);
   }
 
   /** Counts the requests for schemas, and has a schema from one of them on. */
