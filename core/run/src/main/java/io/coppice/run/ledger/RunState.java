@@ -260,7 +260,6 @@ public final class RunState {
         "event",
         accepts ? "The run is already accepted." : "The ledger must start with RunAccepted.");
     silent = List.of();
-    isNobodyLeftToAsk = false;
     switch (event) {
       case LedgerEvent.Accepted _ -> progress.setPhase(Phase.STARTING);
       case LedgerEvent.Joined(var agent) -> join(agent);
@@ -274,6 +273,7 @@ public final class RunState {
       case LedgerEvent.Excluded(var excluded) -> exclude(excluded);
       case LedgerEvent.Finished(var finished) -> finish(finished);
     }
+    isNobodyLeftToAsk = false;
     boolean commits = event instanceof LedgerEvent.Closed || event instanceof LedgerEvent.Finished;
     progress.setEventsDigest(
         commits ? NONE : ContentDigest.chained(progress.getEventsDigest(), entry));
