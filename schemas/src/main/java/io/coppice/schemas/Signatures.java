@@ -2,7 +2,6 @@ package io.coppice.schemas;
 
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
-import java.security.Key;
 import java.security.KeyFactory;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
@@ -10,13 +9,11 @@ import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
-import java.security.interfaces.EdECKey;
 import java.security.interfaces.EdECPrivateKey;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.Arrays;
 import java.util.HexFormat;
-import java.util.function.Supplier;
 import org.apache.kafka.common.cache.Cache;
 import org.apache.kafka.common.cache.LRUCache;
 import org.apache.kafka.common.cache.SynchronizedCache;
@@ -31,6 +28,10 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519;
  * in which crafted signatures they accept, so services, partners and audits all use this class.
  */
 public final class Signatures {
+
+  /** What is wrong with bytes that {@link #isKey} refuses. */
+  public static final String NOT_A_KEY =
+      "The public key is not an Ed25519 key as X.509 SubjectPublicKeyInfo in DER.";
 
   private static final String ALGORITHM = "Ed25519";
 
@@ -70,12 +71,14 @@ public final class Signatures {
    * @throws IllegalArgumentException if the bytes are not an Ed25519 public key
    */
   public static PublicKey publicKey(ByteBuffer der) {
+    if (!isKey(der)) {
+      throw new IllegalArgumentException(NOT_A_KEY);
+    }
     try {
       return KeyFactory.getInstance(ALGORITHM)
           .generatePublic(new X509EncodedKeySpec(Utils.toArray(der)));
     } catch (InvalidKeySpecException e) {
-      throw new IllegalArgumentException(
-          "The public key is not an Ed25519 key as X.509 SubjectPublicKeyInfo in DER.", e);
+      throw new IllegalArgumentException(NOT_A_KEY, e);
     } catch (NoSuchAlgorithmException e) {
       throw missing(e);
     }
@@ -93,7 +96,8 @@ public final class Signatures {
 
   /** Signs a digest; 64 bytes. */
   public static ByteBuffer sign(ByteBuffer digest, PrivateKey key) {
-    if (!(key instanceof EdECPrivateKey secret) || !isEd25519(secret)) {
+    if (!(key instanceof EdECPrivateKey secret)
+        || !secret.getParams().getName().equals(ALGORITHM)) {
       throw new IllegalArgumentException(
           "Nothing can be signed: the key is not an Ed25519 private key.");
     }
@@ -117,16 +121,8 @@ public final class Signatures {
   /** Whether a shard has a copy of a signature that is not valid for its submission and key. */
   public static boolean hasWrongCopy(UpdateShard shard) {
     SignatureCopy copy = shard.getSigned();
-    try {
-      return copy != null
-          && !isSigned(shard.getSubmission(), copy.getSignature(), publicKey(copy.getPublicKey()));
-    } catch (IllegalArgumentException _) {
-      return true; // not a key
-    }
-  }
-
-  private static boolean isEd25519(Key key) {
-    return key instanceof EdECKey edwards && edwards.getParams().getName().equals(ALGORITHM);
+    return copy != null
+        && !isSigned(shard.getSubmission(), copy.getSignature(), copy.getPublicKey());
   }
 
   /**
@@ -134,11 +130,16 @@ public final class Signatures {
    * as bytes.
    */
   public static boolean isKey(ByteBuffer der) {
-    try {
-      return encode(publicKey(der)).equals(der);
-    } catch (IllegalArgumentException e) {
-      return false;
-    }
+    return isEncodedKey(der, DER_PREFIX, Ed25519.PUBLIC_KEY_SIZE);
+  }
+
+  /**
+   * Whether the bytes are a prefix and a key of this length. Check foreign keys with it before the
+   * JDK parses them, because its parser throws unchecked exceptions for some.
+   */
+  public static boolean isEncodedKey(ByteBuffer der, byte[] prefix, int keyBytes) {
+    return der.remaining() == prefix.length + keyBytes
+        && der.slice(der.position(), prefix.length).equals(ByteBuffer.wrap(prefix));
   }
 
   /**
@@ -148,8 +149,7 @@ public final class Signatures {
    */
   public static boolean isSignedBy(UpdateSubmitted submission, ByteBuffer key) {
     return key.hasRemaining()
-        ? isSigned(
-            ContentDigest.of(submission), submission.getSignature(), key, () -> publicKey(key))
+        ? isSigned(ContentDigest.of(submission), submission.getSignature(), key)
         : !submission.getSignature().hasRemaining();
   }
 
@@ -159,29 +159,28 @@ public final class Signatures {
 
   /** Whether a signature over a digest is that of a key. */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
-    return isSigned(digest, signed, encode(key), () -> key);
+    return isSigned(digest, signed, encode(key));
   }
 
-  private static boolean isSigned(
-      ByteBuffer digest, ByteBuffer signed, ByteBuffer der, Supplier<PublicKey> key) {
+  /** The same for a key from the log. Bytes that are not a key have signed nothing. */
+  public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, ByteBuffer der) {
     ByteBuffer all = ContentDigest.ofValues("ValidSignature", digest, signed, der);
-    boolean isValid = VALID.get(all) != null || verify(digest, signed, key.get());
+    boolean isValid = VALID.get(all) != null || verify(digest, signed, der);
     if (isValid) {
       VALID.put(all, true);
     }
     return isValid;
   }
 
-  private static boolean verify(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
-    if (!isEd25519(key) || signed.remaining() != Ed25519.SIGNATURE_SIZE) {
+  private static boolean verify(ByteBuffer digest, ByteBuffer signed, ByteBuffer der) {
+    if (!isKey(der) || signed.remaining() != Ed25519.SIGNATURE_SIZE) {
       return false;
     }
-    byte[] der = key.getEncoded();
     Ed25519.PublicPoint point =
-        Ed25519.validatePublicKeyPartialExport(der, der.length - Ed25519.PUBLIC_KEY_SIZE);
+        Ed25519.validatePublicKeyPartialExport(Utils.toArray(der), DER_PREFIX.length);
     // RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them.
     return point == null
-        ? verifyWithJdk(digest, signed, key)
+        ? verifyWithJdk(digest, signed, publicKey(der))
         : Ed25519.verify(
             Utils.toArray(signed), 0, point, Utils.toArray(digest), 0, digest.remaining());
   }

@@ -12,8 +12,11 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.interfaces.EdECPrivateKey;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SignaturesTest {
 
@@ -98,9 +101,27 @@ class SignaturesTest {
     assertThat(der.position()).isZero();
   }
 
-  @Test
-  void rejectsBytesThatAreNotAPublicKey() {
-    assertThatThrownBy(() -> Signatures.publicKey(ByteBuffer.allocate(44)))
+  /** The JDK throws an ArrayIndexOutOfBoundsException for the first one, a key without bits. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "300a300506032b6570030100",
+        "302a300506032b6570032100",
+        "0000000000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+      })
+  void rejectsBytesThatAreNotAPublicKey(String hex) {
+    ByteBuffer key = ByteBuffer.wrap(HexFormat.of().parseHex(hex));
+    UpdateSubmitted submission = submission();
+    submission.setSignature(Signatures.sign(submission, keys.getPrivate()));
+    UpdateShard shard = new UpdateShard();
+    shard.setSubmission(ContentDigest.of(submission));
+    shard.setSigned(new SignatureCopy(key, submission.getSignature()));
+
+    assertThat(Signatures.isKey(key)).isFalse();
+    assertThat(Signatures.isSignedBy(submission, key)).isFalse();
+    assertThat(Signatures.isStrictlySignedBy(submission, key)).isFalse();
+    assertThat(Signatures.hasWrongCopy(shard)).isTrue();
+    assertThatThrownBy(() -> Signatures.publicKey(key))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("not an Ed25519 key");
   }

@@ -222,9 +222,7 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
                             + AFTER_RESTORE,
                         agent.getPartner()));
     if (!Signatures.isSigned(
-        Invitation.redeemed(address, line),
-        Sessions.signature(signature),
-        Signatures.publicKey(partner.invitation()))) {
+        Invitation.redeemed(address, line), Sessions.signature(signature), partner.invitation())) {
       throw Refusal.of(
           403,
           "This is not the newest invitation of partner %s: ask the operator for it."

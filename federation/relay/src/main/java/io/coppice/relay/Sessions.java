@@ -99,9 +99,7 @@ final class Sessions {
 
   private boolean isSigned(ByteBuffer key, String partner, String challenge, String signature) {
     return Signatures.isSigned(
-        Membership.login(address, partner, challenge),
-        signature(signature),
-        Signatures.publicKey(key));
+        Membership.login(address, partner, challenge), signature(signature), key);
   }
 
   /** The bytes of a signature in base64. */

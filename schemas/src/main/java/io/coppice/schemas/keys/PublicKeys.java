@@ -10,9 +10,6 @@ import java.util.HexFormat;
 /** Shows public keys to people, and reads them back. */
 public final class PublicKeys {
 
-  /** Length of an Ed25519 public key as X.509 SubjectPublicKeyInfo in DER. */
-  private static final int DER_BYTES = 44;
-
   private PublicKeys() {}
 
   /** Base64 of its X.509 SubjectPublicKeyInfo in DER: 60 characters. */
@@ -27,12 +24,12 @@ public final class PublicKeys {
    */
   public static ByteBuffer fromBase64(String text) {
     try {
-      byte[] der = Base64.getDecoder().decode(text);
-      if (der.length == DER_BYTES) {
-        return Signatures.encode(Signatures.publicKey(ByteBuffer.wrap(der)));
+      ByteBuffer der = ByteBuffer.wrap(Base64.getDecoder().decode(text));
+      if (Signatures.isKey(der)) {
+        return der;
       }
     } catch (IllegalArgumentException e) {
-      // Same message as for a wrong length, below.
+      // Same message as for other bytes, below.
     }
     throw new IllegalArgumentException(
         "'%s' is not an Ed25519 public key: 60 characters of base64, as 'coppice keys show' prints."

@@ -1,11 +1,15 @@
 package io.coppice.run.privacy;
 
 import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.Signatures;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
+import java.security.InvalidKeyException;
 import java.security.KeyFactory;
 import java.security.PublicKey;
 import java.security.spec.X509EncodedKeySpec;
+import java.util.HexFormat;
+import javax.crypto.DecapsulateException;
 import javax.crypto.KEM;
 import javax.crypto.SecretKey;
 import org.apache.kafka.common.cache.Cache;
@@ -24,6 +28,12 @@ final class HybridKem {
   static final String ML_KEM = "ML-KEM-768";
 
   private static final int ML_KEM_BYTES = 1088;
+  private static final int ML_KEM_KEY_BYTES = 1184;
+
+  // What precedes a public key in DER.
+  private static final byte[] X25519_PREFIX = HexFormat.of().parseHex("302a300506032b656e032100");
+  private static final byte[] ML_KEM_PREFIX =
+      HexFormat.of().parseHex("308204b2300b0609608648016503040402038204a100");
 
   static final int ENCAPSULATION_BYTES = DhKem.BYTES + ML_KEM_BYTES;
 
@@ -42,6 +52,10 @@ final class HybridKem {
 
   /** A new secret for the owner of these keys. */
   static Encapsulated encapsulate(KeeperKeys keys) throws GeneralSecurityException {
+    if (!Signatures.isEncodedKey(keys.getX25519(), X25519_PREFIX, DhKem.BYTES)
+        || !Signatures.isEncodedKey(keys.getMlKem(), ML_KEM_PREFIX, ML_KEM_KEY_BYTES)) {
+      throw new InvalidKeyException("A keeper's keys must be X25519 and ML-KEM-768 keys in DER.");
+    }
     KEM.Encapsulated x25519 = DhKem.encapsulate(key(X25519, keys.getX25519()));
     KEM.Encapsulated mlKem =
         KEM.getInstance("ML-KEM").newEncapsulator(key(ML_KEM, keys.getMlKem())).encapsulate();
@@ -56,6 +70,9 @@ final class HybridKem {
   /** The secret in an encapsulation. */
   static SecretKey decapsulate(RunKeys keys, ByteBuffer encapsulation)
       throws GeneralSecurityException {
+    if (encapsulation.remaining() != ENCAPSULATION_BYTES) {
+      throw new DecapsulateException("An encapsulation has " + ENCAPSULATION_BYTES + " bytes.");
+    }
     byte[] x25519 = new byte[DhKem.BYTES];
     byte[] mlKem = new byte[ML_KEM_BYTES];
     encapsulation.duplicate().get(x25519).get(mlKem);

@@ -36,16 +36,20 @@ public record RunKeys(KeyPair x25519, KeyPair mlKem) {
 
   /** Whether a keeper's partner has signed these keys for the run, and they can be used. */
   public static boolean isGenuine(RunDefinition run, String keeper, KeeperKeys keys) {
+    return run.partnerKey(keeper)
+            .filter(key -> Signatures.isSigned(signed(run, keeper, keys), keys.getSignature(), key))
+            .isPresent()
+        && isUsable(keys);
+  }
+
+  /** Some well-formed keys fail only when they are used. No agent could then blind its update. */
+  private static boolean isUsable(KeeperKeys keys) {
     try {
-      HybridKem.key(HybridKem.X25519, keys.getX25519());
-      HybridKem.key(HybridKem.ML_KEM, keys.getMlKem());
+      HybridKem.encapsulate(keys);
+      return true;
     } catch (GeneralSecurityException e) {
       return false;
     }
-    return run.partnerKey(keeper)
-        .map(Signatures::publicKey)
-        .filter(key -> Signatures.isSigned(signed(run, keeper, keys), keys.getSignature(), key))
-        .isPresent();
   }
 
   private static ByteBuffer signed(RunDefinition run, String keeper, KeeperKeys keys) {

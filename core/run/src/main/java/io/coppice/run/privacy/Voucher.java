@@ -63,8 +63,7 @@ public final class Voucher {
    * @param partnerKey the partner's public key
    */
   public static boolean isGenuine(TrustedKey agent, ByteBuffer partnerKey) {
-    return Signatures.isSigned(
-        content(agent), agent.getVoucher(), Signatures.publicKey(partnerKey));
+    return Signatures.isSigned(content(agent), agent.getVoucher(), partnerKey);
   }
 
   /** Why a private run must not begin today with these agents, in one sentence. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
@@ -13,6 +14,7 @@ import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -158,6 +160,7 @@ class BlindingTest {
   void sumIsNoiseWithoutASecret() {
     Unblinder unblinder = unblinder("east");
     unblinder.add("agent-0", ByteBuffer.allocate(HybridKem.ENCAPSULATION_BYTES));
+    unblinder.add("agent-1", ByteBuffer.allocate(0)); // as if this keeper were absent
     assertThat(unblinder.part(ShardKind.DELTA, 0, 4)).isNotNull();
   }
 
@@ -168,6 +171,29 @@ class BlindingTest {
     TrainingRun twin = TrainingRun.newBuilder(run.definition()).setRunId("twin").build();
     assertThat(RunKeys.isGenuine(RunDefinition.of(twin, 0), "east", published.get("east")))
         .isFalse();
+  }
+
+  /** With such keys in the ledger, no agent could blind its update. */
+  @Test
+  void signedKeysMustBeUsable() {
+    ByteBuffer x25519 = published.get("east").getX25519();
+    ByteBuffer mlKem = published.get("east").getMlKem();
+    ByteBuffer withoutBits = ByteBuffer.wrap(HexFormat.of().parseHex("300a300506032b656e030100"));
+    ByteBuffer smallOrder = ByteBuffer.wrap(x25519.array().clone()).put(12, new byte[32]);
+    ByteBuffer outOfRange = ByteBuffer.wrap(mlKem.array().clone()).putShort(22, (short) -1);
+
+    assertThat(isGenuineIfSigned(x25519, mlKem)).isTrue();
+    assertThat(isGenuineIfSigned(withoutBits, mlKem)).isFalse();
+    assertThat(isGenuineIfSigned(smallOrder, mlKem)).isFalse();
+    assertThat(isGenuineIfSigned(x25519, outOfRange)).isFalse();
+  }
+
+  private boolean isGenuineIfSigned(ByteBuffer x25519, ByteBuffer mlKem) {
+    ByteBuffer signature =
+        Signatures.sign(
+            ContentDigest.ofValues("KeeperKeys", run.digestBytes(), "east", x25519, mlKem),
+            partners.key("east").getPrivate());
+    return RunKeys.isGenuine(run, "east", new KeeperKeys(x25519, mlKem, signature));
   }
 
   private FixedPoint numbers(ShardKind kind) {
