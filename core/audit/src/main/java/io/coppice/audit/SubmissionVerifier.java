@@ -20,6 +20,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -48,6 +49,12 @@ final class SubmissionVerifier implements AutoCloseable {
   /** Rounds whose admitted updates have no verdict, because their sum was given up. */
   private final Set<Integer> dropped = new HashSet<>();
 
+  /** Digests of rejections that were matched with an {@linkplain #isEarly early} submission. */
+  private final List<ByteBuffer> rejectedEarly = new ArrayList<>();
+
+  /** When the first round opened, in milliseconds; 0 until a round has closed. */
+  private long firstOpenedAt;
+
   private record Submission(LogRecord record, UpdateSubmitted value, ByteBuffer digest) {}
 
   SubmissionVerifier(EvidenceSource source, RunDefinition run) {
@@ -63,6 +70,7 @@ final class SubmissionVerifier implements AutoCloseable {
    * @throws Violation at the first contradiction
    */
   Map<String, UpdateSubmitted> verify(ClosedRound round, Admission admission) {
+    firstOpenedAt = round.firstOpenedAt();
     claim(round.rejections());
     List<Contributor> summands = ModelRules.summands(round.closed());
     summands.forEach(summand -> claimed.add(summand.getSubmissionDigest()));
@@ -100,8 +108,13 @@ final class SubmissionVerifier implements AutoCloseable {
     while (records.peek().isPresent()) {
       read();
     }
-    waiting.values().removeIf(this::isDropped);
+    waiting.values().removeIf(submission -> isDropped(submission) || isEarly(submission));
     return waiting.size();
+  }
+
+  /** The coordinator may have ignored such a submission, because it did not know the run yet. */
+  private boolean isEarly(Submission submission) {
+    return submission.record().timestamp() < firstOpenedAt;
   }
 
   private boolean isDropped(Submission submission) {
@@ -130,6 +143,9 @@ final class SubmissionVerifier implements AutoCloseable {
                             "submissionDigest",
                             "The log does not have the rejected submission of agent %s.",
                             rejected.getAgentId())));
+    if (isEarly(submission)) {
+      rejectedEarly.add(submission.digest());
+    }
     if (submission.value().getRound() != rejected.getRound()
         || !submission.value().getAgentId().equals(rejected.getAgentId())) {
       throw Violation.at(
@@ -255,7 +271,9 @@ final class SubmissionVerifier implements AutoCloseable {
   private Optional<Submission> taken(UpdateRejected rejected, Agent agent, long until) {
     boolean forged = rejected.getReason() == RejectReason.BAD_SIGNATURE;
     ByteBuffer digest = rejected.getSubmissionDigest();
-    return take(digest, until, s -> agent == null || isSigned(s.value(), agent) != forged)
+    // A sender that has not joined yet has no key, so its signature was not checked.
+    boolean unchecked = agent == null || rejected.getReason() == RejectReason.NOT_A_PARTICIPANT;
+    return take(digest, until, s -> unchecked || isSigned(s.value(), agent) != forged)
         .or(() -> take(digest, until, any -> true));
   }
 
@@ -329,10 +347,12 @@ final class SubmissionVerifier implements AutoCloseable {
   }
 
   private void checkNobodyWasPassedOver(ClosedRound round, long last) {
-    // The coordinator may have ignored submissions from before the first round, because it did not
-    // know the run yet.
-    waiting.values().removeIf(s -> s.record().timestamp() < round.firstOpenedAt());
+    // If an early submission was sent again, its rejection may be that of the second one.
+    waiting.headMap(last).values().removeIf(s -> !isEarly(s) && rejectedEarly.remove(s.digest()));
     for (Submission submission : waiting.headMap(last).values()) {
+      if (isEarly(submission)) {
+        continue;
+      }
       if (submission.value().getRound() != round.round()) {
         throw replayed(submission);
       }
