@@ -96,11 +96,18 @@ public final class Admission {
   private Optional<Fault> weight(UpdateSubmitted submission, long maxWeight) {
     long weight = submission.getWeight();
     long limit = run.limits(round).weight();
-    long most = RunDefinition.isProposal(round) ? limit : Math.min(maxWeight, limit);
-    if (run.isPrivate() && weight != most) {
-      return fault(
-          RejectReason.BAD_WEIGHT, "In a private run the weight must be %d, not %d.", most, weight);
+    if (run.isPrivate()) {
+      // An agent can change its declaration while its update is unblinded, so that does not count.
+      long due = run.keepers().contains(submission.getAgentId()) ? 1 : limit;
+      return weight == due
+          ? Optional.empty()
+          : fault(
+              RejectReason.BAD_WEIGHT,
+              "In a private run the weight must be %d, not %d.",
+              due,
+              weight);
     }
+    long most = RunDefinition.isProposal(round) ? limit : Math.min(maxWeight, limit);
     return weight >= 1 && weight <= most
         ? Optional.empty()
         : fault(
