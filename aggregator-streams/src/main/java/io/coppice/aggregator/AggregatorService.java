@@ -1,7 +1,9 @@
 package io.coppice.aggregator;
 
 import io.coppice.aggregator.observe.Telemetry;
-import io.coppice.aggregator.shards.KafkaUpdateLog;
+import io.coppice.aggregator.shards.ShardAggregator;
+import io.coppice.aggregator.task.KafkaHistory;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.common.Failures;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
@@ -18,10 +20,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.RetriableException;
@@ -30,6 +36,7 @@ import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.CloseOptions.GroupMembershipOperation;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,12 +75,23 @@ public final class AggregatorService implements Service {
   /** It restores larger tasks in the background first. Kafka allows no shorter interval. */
   private static final Duration WARM_UP_PROBE = Duration.ofMinutes(1);
 
+  /** How often the health check asks the brokers, and how long they may take to answer. */
+  private static final Duration PROBE_INTERVAL = Duration.ofSeconds(15);
+
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   private final LogSerdes serdes;
   private final String topicPrefix;
   private final KafkaStreams streams;
   private final Telemetry telemetry;
+  private final Admin admin;
+  private final CountDownLatch closing = new CountDownLatch(1);
+
+  /** The last question to the brokers; null before the first. */
+  private KafkaFuture<?> probe;
+
+  private long probedAt;
+  private boolean areBrokersSilent;
 
   /** Null unless they are shown. */
   private KafkaStreamsMetrics clientMetrics;
@@ -109,15 +127,20 @@ public final class AggregatorService implements Service {
           StreamsConfig.PROCESSING_GUARANTEE_CONFIG,
           settings.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG));
     }
-    this.streams =
-        new KafkaStreams(
-            AggregatorTopology.build(
-                cluster.topicPrefix(),
-                serdes,
-                partitions,
-                () -> new KafkaUpdateLog(cluster),
-                telemetry),
-            settings);
+    this.admin = Admin.create(cluster.kafka());
+    TaskSetup setup =
+        new TaskSetup(
+            cluster.topicPrefix(),
+            serdes,
+            partitions,
+            () -> new KafkaHistory(cluster, admin, config.applicationId(), ShardAggregator.STORE),
+            telemetry);
+    try {
+      this.streams = new KafkaStreams(AggregatorTopology.build(new Topology(), setup), settings);
+    } catch (RuntimeException e) {
+      admin.close(Duration.ZERO);
+      throw e;
+    }
     telemetry.instance(
         () -> streams.state() == KafkaStreams.State.RUNNING, partitions.shardPartitions());
     streams.setUncaughtExceptionHandler(this::onFailure);
@@ -203,10 +226,25 @@ public final class AggregatorService implements Service {
     Optional.ofNullable(failure.get())
         .map(Failures::rootMessage)
         .ifPresent(cause -> faults.add("The aggregator has stopped: " + cause));
+    if (areBrokersSilent()) {
+      faults.add("The brokers have not answered for " + PROBE_INTERVAL.toSeconds() + " s.");
+    }
     boolean alive = failure.get() == null && !state.hasStartedOrFinishedShuttingDown();
     boolean hasWork = hasRun && state.isRunningOrRebalancing();
     return new Health(
         alive, alive && hasWork && faults.isEmpty(), Map.of("state", state.name()), faults);
+  }
+
+  /** Streams stays RUNNING without brokers, so its state does not show an outage. */
+  private synchronized boolean areBrokersSilent() {
+    boolean isAnswered = probe == null || (probe.isDone() && !probe.isCompletedExceptionally());
+    boolean isDue = probe == null || System.nanoTime() - probedAt > PROBE_INTERVAL.toNanos();
+    areBrokersSilent = !isAnswered && (isDue || areBrokersSilent);
+    if (isDue) {
+      probe = admin.describeCluster().nodes();
+      probedAt = System.nanoTime();
+    }
+    return areBrokersSilent;
   }
 
   /**
@@ -215,6 +253,7 @@ public final class AggregatorService implements Service {
    */
   @Override
   public void close() {
+    closing.countDown();
     if (clientMetrics != null) {
       clientMetrics.close();
     }
@@ -223,12 +262,22 @@ public final class AggregatorService implements Service {
         CloseOptions.timeout(CLOSE_TIMEOUT).withGroupMembershipOperation(whenClosed))) {
       log.warn("The aggregator has not stopped within {} s", CLOSE_TIMEOUT.toSeconds());
     }
+    admin.close(Duration.ZERO);
   }
 
   private StreamThreadExceptionResponse onFailure(Throwable error) {
     if (isTransient(error)) {
-      log.warn("A thread failed and is replaced: {}", Failures.rootMessage(error), error);
-      telemetry.threadReplaced();
+      Duration pause = telemetry.threadFailed(Failures.rootMessage(error));
+      log.warn(
+          "The aggregator retries in {} s: {}", pause.toSeconds(), Failures.rootMessage(error));
+      log.debug("The thread's failure", error);
+      try {
+        if (closing.await(pause.toMillis(), TimeUnit.MILLISECONDS)) {
+          return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
+        }
+      } catch (InterruptedException _) {
+        Thread.currentThread().interrupt();
+      }
       return StreamThreadExceptionResponse.REPLACE_THREAD;
     }
     failure.set(error);

@@ -1,21 +1,18 @@
 package io.coppice.aggregator;
 
-import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.aggregator.shards.ShardAggregator;
-import io.coppice.aggregator.shards.UpdateLog;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TopicCatalogue.Sizing;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
@@ -48,31 +45,17 @@ public final class AggregatorTopology {
 
   private AggregatorTopology() {}
 
-  /**
-   * @param updateLogs creates one log per task of the shard aggregator, to read records again
-   */
-  public static Topology build(
-      String prefix,
-      LogSerdes serdes,
-      Sizing partitions,
-      Supplier<? extends UpdateLog> updateLogs,
-      Telemetry telemetry) {
+  /** Adds both parts to an empty topology, and returns it. */
+  public static Topology build(Topology topology, TaskSetup setup) {
     Deserializer<byte[]> raw = new ByteArrayDeserializer();
-    String closes = Topic.CLOSES.name(prefix);
-    Topology topology = new Topology();
+    String prefix = setup.prefix();
+    LogSerdes serdes = setup.serdes();
 
     topology
         .addSource("shard-inputs", raw, raw, names(InputRecords.BY_SHARD, prefix))
         .addProcessor(
             "shard-aggregator",
-            () ->
-                new ShardAggregator(
-                    serdes,
-                    closes,
-                    partitions.shardPartitions(),
-                    updateLogs,
-                    ShardAggregator.DEFAULT_ROOM,
-                    telemetry),
+            () -> new ShardAggregator(setup, ShardAggregator.DEFAULT_ROOM),
             "shard-inputs")
         .addStateStore(store(ShardAggregator.STORE), "shard-aggregator");
     Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
@@ -87,11 +70,8 @@ public final class AggregatorTopology {
 
     topology
         .addSource("run-inputs", raw, raw, names(InputRecords.BY_RUN, prefix))
-        .addProcessor(
-            "round-coordinator",
-            () -> new RoundCoordinator(serdes, prefix, partitions, telemetry),
-            "run-inputs")
-        .addStateStore(store(RoundCoordinator.STORE).withCachingEnabled(), "round-coordinator");
+        .addProcessor("round-coordinator", () -> new RoundCoordinator(setup), "run-inputs")
+        .addStateStore(store(RoundCoordinator.STORE), "round-coordinator");
     Sinks rounds = new Sinks(topology, prefix, "round-coordinator");
     rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
     rounds.add(RoundCoordinator.CLOSES, Topic.CLOSES, serdes.closes, toAllPartitions());
@@ -104,10 +84,11 @@ public final class AggregatorTopology {
     return topics.stream().map(topic -> topic.name(prefix)).toArray(String[]::new);
   }
 
-  /** A state store on disk, with a changelog. */
+  /** A state store on disk, with a changelog. Its cache writes an entry once per commit. */
   private static StoreBuilder<?> store(String name) {
     return Stores.keyValueStoreBuilder(
-        Stores.persistentKeyValueStore(name), Serdes.String(), Serdes.ByteArray());
+            Stores.persistentKeyValueStore(name), Serdes.String(), Serdes.ByteArray())
+        .withCachingEnabled();
   }
 
   /** The outputs of a processor. */

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.rounds.RoundCoordinator;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Architecture;
@@ -35,6 +36,8 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Submissions;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MockClock;
 import io.micrometer.core.instrument.simple.SimpleConfig;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -61,6 +64,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.TestOutputTopic;
+import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.TopologyTestDriver;
 import org.apache.kafka.streams.test.TestRecord;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -76,7 +80,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   public static final int PARAMETERS = 10;
   public static final long DEADLINE = 10_000;
 
-  private static final String PREFIX = "coppice.";
+  public static final String PREFIX = "coppice.";
   static final Instant START = Instant.ofEpochMilli(1_000_000);
 
   public final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
@@ -85,7 +89,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   public final MockClock clock = new MockClock();
 
   public final SimpleMeterRegistry figures = new SimpleMeterRegistry(SimpleConfig.DEFAULT, clock);
-  public final RecordedUpdates updates = new RecordedUpdates();
+  private final MemoryLog updates = new MemoryLog();
   private final TopologyTestDriver driver;
   private final Path directory;
   private final Map<String, KeyPair> keys = new HashMap<>();
@@ -95,7 +99,6 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   /** What the aggregator has sent to its shards, so that updates can name the round before. */
   private final List<LedgerEntry> closes = new ArrayList<>();
 
-  private long updateOffset;
   private long now = START.toEpochMilli();
 
   /** JUnit closes a driver that is an extension of the test. */
@@ -113,11 +116,13 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
     driver =
         new TopologyTestDriver(
             AggregatorTopology.build(
-                PREFIX,
-                serdes,
-                new Sizing(1, 1, Optional.empty()),
-                () -> updates,
-                new Telemetry(figures)),
+                new Topology(),
+                new TaskSetup(
+                    PREFIX,
+                    serdes,
+                    new Sizing(1, 1, Optional.empty()),
+                    () -> updates,
+                    new Telemetry(figures))),
             settings,
             START);
   }
@@ -204,7 +209,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
 
   public void sendRaw(Topic topic, byte[] key, byte[] value) {
     if (topic == Topic.UPDATES) {
-      updates.put(updateOffset++, value);
+      updates.append(topic, 0, now, key, value, List.of());
     }
     driver
         .createInputTopic(name(topic), new ByteArraySerializer(), new ByteArraySerializer())
@@ -273,6 +278,14 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
         .stream()
         .map(r -> new RecordMutator.Raw(topic, 0, r.key(), r.value()))
         .toList();
+  }
+
+  /** How many updates an aggregator with these metrics has read a second time. */
+  public static int reread(MeterRegistry figures) {
+    return (int)
+        figures.get("coppice.shard.reread.records").counters().stream()
+            .mapToDouble(Counter::count)
+            .sum();
   }
 
   /** The state of the round coordinator. */

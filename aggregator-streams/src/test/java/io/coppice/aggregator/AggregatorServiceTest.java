@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LogSerdes;
@@ -20,6 +21,7 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.errors.TransactionalIdAuthorizationException;
 import org.apache.kafka.common.errors.UnknownServerException;
 import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.TopologyDescription;
 import org.apache.kafka.streams.errors.StreamsException;
 import org.junit.jupiter.api.Test;
@@ -32,11 +34,13 @@ class AggregatorServiceTest {
   void shardsAndRunsAreIndependentSubTopologies() {
     TopologyDescription topology =
         AggregatorTopology.build(
-                "coppice.",
-                new LogSerdes(new InMemoryRegistry()),
-                Sizing.DEFAULT,
-                RecordedUpdates::new,
-                new Telemetry(new SimpleMeterRegistry()))
+                new Topology(),
+                new TaskSetup(
+                    "coppice.",
+                    new LogSerdes(new InMemoryRegistry()),
+                    Sizing.DEFAULT,
+                    MemoryLog::new,
+                    new Telemetry(new SimpleMeterRegistry())))
             .describe();
     assertThat(topology.subtopologies()).hasSize(2);
     assertThat(topology.globalStores()).isEmpty();

@@ -98,7 +98,7 @@ class AggregatorTopologyTest {
     assertThat(((RunFinished) events.get(5)).getRounds()).isEqualTo(3);
     assertThat(driver.aggregates()).hasSize(9);
     assertThat(driver.rejects()).isEmpty();
-    assertThat(driver.updates.reread()).isZero();
+    assertThat(AggregatorDriver.reread(driver.figures)).isZero();
   }
 
   @Test
@@ -297,7 +297,7 @@ class AggregatorTopologyTest {
               assertThat(r.getSubmissionDigest()).isEqualTo(update.digest());
             });
     // Its one shard was already in the sum.
-    assertThat(driver.updates.reread()).isEqualTo(2);
+    assertThat(AggregatorDriver.reread(driver.figures)).isEqualTo(2);
     assertMean(1, 2);
   }
 
@@ -533,7 +533,7 @@ class AggregatorTopologyTest {
     assertThat(closed.getContributors()).hasSize(3);
     assertThat(closed.getReason()).isEqualTo(CloseReason.ALL_REPORTED);
     // The sums hold a's first update, so they are computed again with the second.
-    assertThat(driver.updates.reread()).isEqualTo(9);
+    assertThat(AggregatorDriver.reread(driver.figures)).isEqualTo(9);
     assertMean(1, 2, 3);
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.aggregator.observe;
 
+import io.coppice.common.Backoff;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -14,6 +15,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +38,13 @@ public final class Telemetry {
   private final Map<String, String> faults = new ConcurrentSkipListMap<>();
   private final Meters meters;
   private final Counter threadsReplaced;
+  private final Counter rebuilds;
+  private final Backoff backoff = new Backoff();
+
+  /** Where a task failed last; null once it got past that place. */
+  private volatile String failedAt;
+
+  private volatile String failure;
   private final AtomicBoolean broken = new AtomicBoolean();
 
   public Telemetry(MeterRegistry registry) {
@@ -44,8 +54,13 @@ public final class Telemetry {
         meters.counter(
             "coppice.aggregator.threads.replaced",
             "Stream threads that failed for a temporary reason and were replaced");
+    this.rebuilds =
+        meters.counter(
+            "coppice.aggregator.rebuilds", "Tasks that rebuilt their state from the log");
     meters.gauge(
-        "coppice.aggregator.faults", "Faults that keep a round open; see /health", faults::size);
+        "coppice.aggregator.faults",
+        "Faults that keep a round open; see /health",
+        () -> faults().size());
   }
 
   /** Publishes whether the instance does its share of the work. */
@@ -88,14 +103,41 @@ public final class Telemetry {
                 .increment());
   }
 
-  /** A stream thread failed for a temporary reason. */
-  public void threadReplaced() {
+  /** A task has rebuilt its state from the log. */
+  public void rebuilt() {
+    rebuilds.increment();
+  }
+
+  /**
+   * Runs a task's work. If it fails, the instance is stuck until work at the same place succeeds.
+   *
+   * @param place such as the position of a record
+   */
+  public void watch(Supplier<String> place, Runnable work) {
+    try {
+      work.run();
+    } catch (RuntimeException e) {
+      failedAt = place.get();
+      throw e;
+    }
+    if (failedAt != null && place.get().equals(failedAt)) {
+      failedAt = null;
+      backoff.reset();
+    }
+  }
+
+  /** Notes that a stream thread failed for a temporary reason. Returns the pause before a retry. */
+  public Duration threadFailed(String reason) {
+    String place = failedAt;
+    failure = "The aggregator retries" + (place == null ? "" : " " + place) + ": " + reason;
     threadsReplaced.increment();
+    return backoff.nextPause();
   }
 
   /** All faults, one sentence each. */
   public List<String> faults() {
-    return List.copyOf(faults.values());
+    Stream<String> stuck = Stream.ofNullable(backoff.isFailing() ? failure : null);
+    return Stream.concat(stuck, faults.values().stream()).toList();
   }
 
   void fault(String key, String sentence) {

@@ -36,8 +36,11 @@ public final class InputRecords {
    */
   public static final String SPREAD_HEADER = "spread";
 
-  /** Space for the other fields of a rejected record. */
-  private static final int ENVELOPE_BYTES = 16 << 10;
+  /** Space in a record for its key, and for the fields around a payload. */
+  public static final int ENVELOPE_BYTES = 16 << 10;
+
+  /** Longer than any valid key. */
+  public static final int MAX_KEY_BYTES = 256;
 
   private static final int MAX_DETAIL_CHARS = 500;
 
@@ -48,14 +51,14 @@ public final class InputRecords {
    * @throws io.coppice.schemas.SchemaRegistry.RegistryException if the registry does not answer,
    *     which is not the record's fault
    */
-  public static <T extends SpecificRecord> T decode(
-      RecordSerde<T> serde, String topic, byte[] value) throws UnusableRecordException {
+  public static <T extends SpecificRecord> T decode(RecordSerde<T> serde, byte[] value)
+      throws UnusableRecordException {
     if (value == null) {
       throw new UnusableRecordException(
           new Fault(RejectReason.UNDECODABLE, "The record has no value."));
     }
     try {
-      return serde.deserialize(topic, value);
+      return serde.deserialize("", value);
     } catch (SerializationException e) {
       throw new UnusableRecordException(
           Fault.of(RejectReason.UNDECODABLE, "The record is %s.", e.getMessage()));
@@ -69,13 +72,17 @@ public final class InputRecords {
   public static RejectedRecord rejected(
       String topic, int partition, long offset, Fault fault, byte[] value) {
     boolean fits = value != null && value.length <= Topic.MIN_RECORD_BYTES - ENVELOPE_BYTES;
-    String detail = fault.detail();
     return new RejectedRecord(
         topic,
         partition,
         offset,
         fault.reason(),
-        detail.length() <= MAX_DETAIL_CHARS ? detail : detail.substring(0, MAX_DETAIL_CHARS),
+        shortened(fault.detail()),
         fits ? ByteBuffer.wrap(value) : ByteBuffer.allocate(0));
+  }
+
+  /** Cuts the text of a fault, which may quote megabytes of the record. */
+  public static String shortened(String detail) {
+    return detail.length() <= MAX_DETAIL_CHARS ? detail : detail.substring(0, MAX_DETAIL_CHARS);
   }
 }

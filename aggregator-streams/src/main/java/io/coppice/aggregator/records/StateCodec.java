@@ -1,18 +1,20 @@
 package io.coppice.aggregator.records;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.coppice.schemas.ReleasedSchemas;
+import io.coppice.aggregator.state.EarlyJoin;
+import io.coppice.aggregator.state.Reference;
+import io.coppice.aggregator.state.TaskPosition;
+import io.coppice.run.ledger.Agent;
+import io.coppice.run.ledger.Participant;
+import io.coppice.run.ledger.RunProgress;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrustedRecords;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.util.List;
+import java.util.HexFormat;
 import java.util.stream.Stream;
-import org.apache.avro.Schema;
 import org.apache.avro.SchemaNormalization;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
-import org.apache.avro.message.MissingSchemaException;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.utils.Utils;
@@ -23,32 +25,31 @@ import org.apache.kafka.common.utils.Utils;
  */
 public final class StateCodec {
 
+  static {
+    TrustedRecords.register();
+  }
+
+  /** Differs between versions whose schemas differ. A task rebuilds a store of another format. */
+  public static final String FORMAT =
+      Stream.concat(
+              Stream.of(Topic.values()).map(Topic::type),
+              Stream.of(
+                  Agent.class,
+                  Participant.class,
+                  RunProgress.class,
+                  EarlyJoin.class,
+                  Reference.class,
+                  TaskPosition.class))
+          .map(type -> SchemaNormalization.parsingFingerprint64(SpecificData.get().getSchema(type)))
+          .reduce(Long::sum)
+          .map(HexFormat.of()::toHexDigits)
+          .orElseThrow();
+
   private StateCodec() {}
 
-  /** A decoder that also reads entries as earlier versions have stored them. */
   public static <T> BinaryMessageDecoder<T> decoder(Class<T> type) {
     SpecificData model = SpecificData.getForClass(type);
-    return new BinaryMessageDecoder<>(model, model.getSchema(type), StateCodec::released);
-  }
-
-  private static Schema released(long fingerprint) {
-    return Stream.concat(ReleasedSchemas.byId().values().stream(), earlierStates().stream())
-        .filter(schema -> SchemaNormalization.parsingFingerprint64(schema) == fingerprint)
-        .findAny()
-        .orElse(null);
-  }
-
-  /** The earlier schemas of entries that exist only in state stores. */
-  static List<Schema> earlierStates() {
-    try (InputStream file = StateCodec.class.getResourceAsStream("earlier-schemas.txt")) {
-      return new String(file.readAllBytes(), UTF_8)
-          .lines()
-          .filter(line -> !line.startsWith("#"))
-          .map(line -> new Schema.Parser().parse(line))
-          .toList();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return new BinaryMessageDecoder<>(model, model.getSchema(type));
   }
 
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
@@ -63,11 +64,6 @@ public final class StateCodec {
   public static <T extends SpecificRecord> T decode(BinaryMessageDecoder<T> decoder, byte[] bytes) {
     try {
       return bytes == null ? null : decoder.decode(bytes);
-    } catch (MissingSchemaException e) {
-      throw new IllegalStateException(
-          "The aggregator's state is of another version of Coppice, so its runs cannot"
-              + " continue; for new runs use another --topic-prefix.",
-          e);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -1,15 +1,17 @@
 package io.coppice.aggregator.rounds;
 
+import static io.coppice.aggregator.records.InputRecords.MAX_KEY_BYTES;
 import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.stream.Collectors.toMap;
 
 import io.coppice.aggregator.observe.RoundMeters;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
-import io.coppice.aggregator.rounds.RunStore.Table;
-import io.coppice.aggregator.state.EarlyJoin;
+import io.coppice.aggregator.task.Ledgers;
+import io.coppice.aggregator.task.RawRecord;
+import io.coppice.aggregator.task.TaskProcessor;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
@@ -21,39 +23,30 @@ import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateSubmitted;
-import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.common.header.Headers;
-import org.apache.kafka.common.header.internals.RecordHeaders;
-import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.processor.Cancellable;
 import org.apache.kafka.streams.processor.PunctuationType;
-import org.apache.kafka.streams.processor.api.Processor;
-import org.apache.kafka.streams.processor.api.ProcessorContext;
 import org.apache.kafka.streams.processor.api.Record;
-import org.apache.kafka.streams.processor.api.RecordMetadata;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Passes every record to the {@link RunCoordinator} of its run, and sends invalid ones to {@code
@@ -63,7 +56,7 @@ import org.slf4j.LoggerFactory;
  * Decisions never use the local clock, only the brokers' timestamps of records. At the deadline that
  * a run waits for, a tick makes sure that there is such a record.
  */
-public final class RoundCoordinator implements Processor<byte[], byte[], byte[], SpecificRecord> {
+public final class RoundCoordinator extends TaskProcessor {
 
   /** The one state store. */
   public static final String STORE = RunStore.NAME;
@@ -78,7 +71,16 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   /** In a larger run, joins and rejections share commits. One for each would take minutes. */
   private static final int FEW_AGENTS = 32;
 
-  private static final Logger log = LoggerFactory.getLogger(RoundCoordinator.class);
+  /** The inputs after the definitions. Commands come last, because they may end a round. */
+  private static final List<Topic> REPLAYED =
+      List.of(
+          Topic.MASKS,
+          Topic.AGENTS,
+          Topic.DIGESTS,
+          Topic.CHECKS,
+          Topic.SUBMISSIONS,
+          Topic.TICKS,
+          Topic.COMMANDS);
 
   /**
    * How to handle the records of one topic.
@@ -107,24 +109,17 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   /** Goes off once, at the deadline that a run waits for. */
   private record Alarm(long deadline, Cancellable timer) {}
 
-  private final LogSerdes serdes;
-  private final String prefix;
-  private final Map<String, Topic> topics;
-  private final Sizing partitions;
-  private final Telemetry telemetry;
   private final Map<String, RunCoordinator> runs = new HashMap<>();
   private final Map<String, Alarm> alarms = new HashMap<>();
 
-  private ProcessorContext<byte[], SpecificRecord> context;
-  private RunStore store;
+  /** During a rebuild, by the id of an unfinished run. */
+  private final Map<String, Answered> answered = new HashMap<>();
+
+  private RunStore runStore;
   private RoundMeters meters;
 
-  public RoundCoordinator(LogSerdes serdes, String prefix, Sizing partitions, Telemetry telemetry) {
-    this.serdes = serdes;
-    this.prefix = prefix;
-    this.partitions = partitions;
-    this.telemetry = telemetry;
-    this.topics = Arrays.stream(Topic.values()).collect(toMap(t -> t.name(prefix), t -> t));
+  public RoundCoordinator(TaskSetup setup) {
+    super(setup, STORE, REJECTS, InputRecords.BY_RUN, List.of(Topic.ROUNDS));
   }
 
   private Input<?> input(Topic topic) {
@@ -170,16 +165,19 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   }
 
   @Override
-  public void init(ProcessorContext<byte[], SpecificRecord> context) {
-    this.context = context;
-    this.store = new RunStore(context.getStateStore(STORE));
-    this.meters = telemetry.rounds(store::definition);
-    // After a failure Streams may take the same processor again, with the state of the last commit.
-    runs.clear();
-    alarms.clear();
+  protected void open() {
+    meters = setup.telemetry().rounds(id -> runStore.definition(id));
     context.schedule(
         Telemetry.SWEEP, PunctuationType.WALL_CLOCK_TIME, now -> meters.forgetFinishedRuns());
-    store
+  }
+
+  @Override
+  protected void load() {
+    runStore = new RunStore(store);
+    runs.clear();
+    alarms.values().forEach(alarm -> alarm.timer.cancel());
+    alarms.clear();
+    runStore
         .progress()
         .forEach(
             (runId, progress) -> {
@@ -190,111 +188,140 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
 
   @Override
   public void close() {
+    super.close();
     if (meters != null) {
       meters.close();
     }
   }
 
   @Override
-  public void process(Record<byte[], byte[]> message) {
-    RecordMetadata origin = context.recordMetadata().orElseThrow();
-    Topic topic = topics.get(origin.topic());
-    try {
-      if (topic == Topic.RUNS) {
-        TrainingRun run =
-            decode(serdes.runs, TrainingRun::getRunId, TrainingRun::getRunId, origin, message);
-        define(run, message.timestamp());
-      } else {
-        handle(input(topic), topic, origin, message);
+  protected void handle(RawRecord record) {
+    if (record.topic() == Topic.RUNS) {
+      List<RawRecord> waiting = new ArrayList<>();
+      if (attempt(record, () -> waiting.addAll(define(record)))) {
+        waiting.forEach(this::handle);
       }
-    } catch (UnusableRecordException e) {
-      reject(
-          topic, origin.offset(), message.key(), message.value(), message.timestamp(), e.fault());
+    } else if (record.topic() != Topic.SUBMISSIONS) {
+      attempt(record, () -> route(input(record.topic()), record));
+    } else if (isTooLarge(record)) {
+      refuse(record, tooLarge(record));
+    } else if (!attempt(record, () -> route(input(Topic.SUBMISSIONS), record))) {
+      refuse(record, new Fault(RejectReason.MALFORMED, "The submission cannot be checked."));
     }
   }
 
-  private void reject(Topic topic, long offset, byte[] key, byte[] value, long at, Fault fault) {
-    int partition = context.taskId().partition();
-    log.debug("{}-{}@{}: {}", topic.suffix(), partition, offset, fault);
-    telemetry.recordRejected(topic, fault.reason());
-    context.forward(
-        new Record<>(
-            key, InputRecords.rejected(topic.name(prefix), partition, offset, fault, value), at),
-        REJECTS);
+  /** The audit demands a verdict on every submission that can be decoded. */
+  private void refuse(RawRecord submission, Fault fault) {
+    Input<UpdateSubmitted> refusal =
+        input(
+            serdes.submissions,
+            UpdateSubmitted::getRunId,
+            (run, decoded, writtenAt, at) -> run.refuse(decoded, fault, at));
+    attempt(submission, () -> route(refusal, submission));
   }
 
-  /** Decodes a record and checks its partition and key. */
+  /** The changelog could not take it, and Streams would then stop for good. */
+  private boolean isTooLarge(RawRecord record) {
+    return record.value() != null && record.value().length > setup.maxValueBytes();
+  }
+
+  private Fault tooLarge(RawRecord record) {
+    return Fault.of(
+        RejectReason.MALFORMED,
+        "The record has %d bytes; it may have at most %d.",
+        record.value().length,
+        setup.maxValueBytes());
+  }
+
+  /** Decodes a record and checks its size, partition and key. */
   private <T extends SpecificRecord> T decode(
-      RecordSerde<T> serde,
-      Function<T, String> runIdOf,
-      Function<T, String> keyOf,
-      RecordMetadata origin,
-      Record<byte[], byte[]> message)
+      RecordSerde<T> serde, Function<T, String> runIdOf, Function<T, String> keyOf, RawRecord raw)
       throws UnusableRecordException {
-    T record = InputRecords.decode(serde, origin.topic(), message.value());
+    if (raw.topic() != Topic.SUBMISSIONS && isTooLarge(raw)) {
+      throw new UnusableRecordException(tooLarge(raw));
+    }
+    T record = InputRecords.decode(serde, raw.value());
     String runId = runIdOf.apply(record);
     UnusableRecordException.throwIf(Fault.ofName("Run id", runId));
-    int partition = LogKeys.runPartition(runId, partitions.runPartitions());
-    if (partition != origin.partition()) {
+    int due = LogKeys.runPartition(runId, setup.sizing().runPartitions());
+    if (due != partition) {
       throw unusable(
           RejectReason.MALFORMED,
           "Records of run %s belong in partition %d, not %d.",
           runId,
-          partition,
-          origin.partition());
+          due,
+          partition);
     }
     String key = keyOf.apply(record);
-    if (!Arrays.equals(key.getBytes(UTF_8), message.key())) {
+    if (!Arrays.equals(key.getBytes(UTF_8), raw.key()) || key.length() > MAX_KEY_BYTES) {
       throw unusable(RejectReason.MALFORMED, "The key of this record must be %s.", key);
     }
     return record;
   }
 
-  private <T extends SpecificRecord> void handle(
-      Input<T> input, Topic topic, RecordMetadata origin, Record<byte[], byte[]> message)
+  private <T extends SpecificRecord> void route(Input<T> input, RawRecord raw)
       throws UnusableRecordException {
-    T record = decode(input.serde, input.runId, input.key, origin, message);
+    T record = decode(input.serde, input.runId, input.key, raw);
     String runId = input.runId.apply(record);
-    long at = message.timestamp();
-    Optional<RunCoordinator> run = find(runId);
-    if (run.isEmpty()) {
-      if (topic.isInternal()) {
-        return; // caused by a record that was rejected
-      }
-      if (!input.early) {
-        throw unusable(RejectReason.UNKNOWN_RUN, "There is no run %s.", runId);
-      }
-      early(topic, runId)
-          .put(
-              String.valueOf(origin.offset()),
-              new EarlyJoin(ByteBuffer.wrap(message.key()), ByteBuffer.wrap(message.value()), at));
+    if (isRebuilding() && isAnswered(runId, record, raw)) {
       return;
     }
+    RunCoordinator run = find(runId).orElse(null);
+    if (run == null) {
+      if (raw.topic().isInternal()) {
+        return; // caused by a record that was rejected
+      }
+      if (!input.early || runStore.isUnreadable(runId)) {
+        throw unusable(RejectReason.UNKNOWN_RUN, "There is no run %s.", runId);
+      }
+      runStore.putEarly(runId, raw);
+      return;
+    }
+    RunDefinition definition = run.state().run();
+    if (isBefore(definition, raw)) {
+      throw unusable(RejectReason.UNKNOWN_RUN, "The record is older than run %s.", runId);
+    }
+    long at = Math.max(raw.timestamp(), definition.since());
     try (RunContext _ = RunContext.of(runId)) {
       // Time first: a record after the deadline must not count in the round that the deadline
       // closes.
-      run.get().advance(at);
-      input.handler.handle(run.get(), record, at, at);
-      run.get().advance(at);
+      advance(run, at);
+      input.handler.handle(run, record, raw.timestamp(), at);
+      advance(run, at);
     } finally {
-      save(run.get(), at);
+      save(run, at);
+    }
+  }
+
+  /** The audit would not find such a record, so the ledger must not refer to it. */
+  private static boolean isBefore(RunDefinition run, RawRecord raw) {
+    return raw.topic() != Topic.AGENTS && raw.timestamp() < run.searchedSince();
+  }
+
+  /** A rebuild reads one topic after the other, so its time stands still until it has all. */
+  private void advance(RunCoordinator run, long at) {
+    if (!isRebuilding()) {
+      run.advance(at);
     }
   }
 
   private Optional<RunCoordinator> find(String runId) {
     return Optional.ofNullable(
         runs.computeIfAbsent(
-            runId, id -> store.definition(id).map(this::coordinator).orElse(null)));
+            runId, id -> runStore.definition(id).map(this::coordinator).orElse(null)));
   }
 
   private RunCoordinator coordinator(TrainingRun run) {
     return new RunCoordinator(
-        RunDefinition.of(run, 0), store, this::write, partitions.shardPartitions());
+        RunDefinition.of(run, runStore.since(run.getRunId())),
+        runStore,
+        this::write,
+        setup.sizing());
   }
 
   private void save(RunCoordinator run, long at) {
     String runId = run.state().run().id();
-    if (store.save(runId, run.state().progress())) {
+    if (runStore.save(runId, run.state().progress())) {
       meters.progressed(runId, run.state().progress());
     }
     setAlarm(runId, run.state().progress(), at);
@@ -303,11 +330,19 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     }
   }
 
-  // Definitions, and records that came before them
-
-  private void define(TrainingRun run, long at) throws UnusableRecordException {
+  /**
+   * Accepts a run.
+   *
+   * @return the joins and masks that were read before it. Streams does not read topics in the order
+   *     of time
+   */
+  private List<RawRecord> define(RawRecord raw) throws UnusableRecordException {
+    TrainingRun run = decode(serdes.runs, TrainingRun::getRunId, TrainingRun::getRunId, raw);
     String runId = run.getRunId();
-    if (find(runId).isPresent()) {
+    if (runStore.progress().containsKey(runId) || runStore.isUnreadable(runId)) {
+      if (isRebuilding()) {
+        return List.of();
+      }
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
     Optional<String> fault =
@@ -315,44 +350,13 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     if (fault.isPresent()) {
       throw unusable(RejectReason.MALFORMED, "%s", fault.get());
     }
-    store.putDefinition(run);
+    runStore.putDefinition(run, raw.timestamp());
     RunCoordinator coordinator = find(runId).orElseThrow();
     try (RunContext _ = RunContext.of(runId)) {
-      coordinator.accept(at);
-      takeEarly(Topic.AGENTS, input(Topic.AGENTS), coordinator, at);
-      takeEarly(Topic.MASKS, input(Topic.MASKS), coordinator, at);
-      coordinator.advance(at);
-    } finally {
-      save(coordinator, at);
+      coordinator.accept(raw.timestamp());
     }
-  }
-
-  /**
-   * Records that came before their run's definition, by offset. Streams does not read topics in the
-   * order of time.
-   */
-  private Table<EarlyJoin> early(Topic topic, String runId) {
-    String kind = topic == Topic.AGENTS ? "joining/" : "early-" + topic.suffix() + "/";
-    return store.table(kind + runId + "/", EarlyJoin.class);
-  }
-
-  private <T extends SpecificRecord> void takeEarly(
-      Topic topic, Input<T> input, RunCoordinator run, long at) {
-    Table<EarlyJoin> records = early(topic, run.state().run().id());
-    List<String> offsets =
-        records.keySet().stream().sorted(Comparator.comparingLong(Long::parseLong)).toList();
-    for (String offset : offsets) {
-      EarlyJoin early = records.get(offset);
-      byte[] value = Utils.toArray(early.getValue());
-      try {
-        T record = InputRecords.decode(input.serde, topic.name(prefix), value);
-        input.handler.handle(run, record, early.getTimestamp(), at);
-      } catch (UnusableRecordException e) {
-        byte[] key = Utils.toArray(early.getKey());
-        reject(topic, Long.parseLong(offset), key, value, at, e.fault());
-      }
-    }
-    records.clear();
+    save(coordinator, raw.timestamp());
+    return runStore.takeEarly(runId, partition);
   }
 
   private void takeDigests(RunCoordinator run, AggregateDigests digests, long writtenAt, long at)
@@ -362,23 +366,79 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     }
   }
 
+  // Lost state
+
+  @Override
+  protected int rebuild() {
+    answered.clear();
+    Ledgers ledgers = new Ledgers(serdes, this::remember);
+    ledgers.read(history, partition);
+    if (!answered.isEmpty()) {
+      new Ledgers(serdes, this::rememberAgain).read(history, partition);
+    }
+    ledgers.unreadable().forEach(runStore::putUnreadable);
+    ledgers.runs().values().forEach(run -> runStore.put(run, setup.sizing().shardPartitions()));
+    replay(Topic.RUNS, 0).forEach(this::handle);
+    List<RunDefinition> unfinished =
+        runStore.progress().entrySet().stream()
+            .filter(run -> run.getValue().getPhase() != Phase.FINISHED)
+            .map(run -> find(run.getKey()).orElseThrow().state().run())
+            .toList();
+    long since =
+        unfinished.stream().mapToLong(RunDefinition::since).reduce(ledgers.latest(), Math::min);
+    REPLAYED.forEach(topic -> replay(topic, since).forEach(this::handle));
+    answered.clear();
+    load();
+    for (RunDefinition run : unfinished) {
+      // Checks and digests may have expired, so the shard aggregators must send them again.
+      RunAccepted request = new RunAccepted(run.digestBytes(), Instant.ofEpochMilli(run.since()));
+      send(CLOSES, record(run.id(), new LedgerEntry(run.id(), request), run.since()));
+      send(TICKS, record(run.id(), new Tick(run.id(), 0), run.since()));
+    }
+    return ledgers.runs().size();
+  }
+
+  private void remember(RunState run, LedgerEvent event, long timestamp) {
+    if (event instanceof LedgerEvent.Finished) {
+      answered.remove(run.run().id());
+    } else {
+      answered.computeIfAbsent(run.run().id(), _ -> new Answered(run)).take(event);
+    }
+  }
+
+  private void rememberAgain(RunState run, LedgerEvent event, long timestamp) {
+    Optional.ofNullable(answered.get(run.run().id())).ifPresent(inputs -> inputs.takeAgain(event));
+  }
+
+  private boolean isAnswered(String runId, SpecificRecord record, RawRecord raw) {
+    RunProgress progress = runStore.progress().get(runId);
+    if (progress == null || progress.getPhase() == Phase.FINISHED) {
+      return progress != null || runStore.isUnreadable(runId);
+    }
+    return isBefore(find(runId).orElseThrow().state().run(), raw)
+        || (answered.containsKey(runId) && answered.get(runId).covers(record, raw.timestamp()));
+  }
+
   // Output
 
+  private static Record<byte[], SpecificRecord> record(
+      String runId, SpecificRecord value, long at) {
+    return new Record<>(runId.getBytes(UTF_8), value, at);
+  }
+
   private void write(LedgerEntry entry, long at) {
-    Record<byte[], SpecificRecord> record =
-        new Record<>(entry.getRunId().getBytes(UTF_8), entry, at);
-    context.forward(record, ROUNDS);
+    sendEvidence(ROUNDS, record(entry.getRunId(), entry, at));
     RunState state = find(entry.getRunId()).orElseThrow().state();
     meters.progressed(entry.getRunId(), state.progress());
     meters.written(entry, at);
     LedgerEvent event = LedgerEvent.of(entry);
     // When a run finishes, the sums of an abandoned round can go.
     if (event instanceof LedgerEvent.Closed || event instanceof LedgerEvent.Finished) {
-      Headers headers = new RecordHeaders();
+      Record<byte[], SpecificRecord> close = record(entry.getRunId(), entry, at);
       if (state.run().definition().getSpread()) {
-        headers.add(InputRecords.SPREAD_HEADER, new byte[0]);
+        close.headers().add(InputRecords.SPREAD_HEADER, new byte[0]);
       }
-      context.forward(record.withHeaders(headers), CLOSES);
+      send(CLOSES, close);
     }
     boolean concernsOneAgent =
         event instanceof LedgerEvent.Joined || event instanceof LedgerEvent.Rejected;
@@ -416,7 +476,8 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
 
   private void tick(Tick tick, long now) {
     alarms.remove(tick.getRunId()).timer.cancel();
-    context.forward(new Record<>(tick.getRunId().getBytes(UTF_8), tick, now), TICKS);
+    send(TICKS, record(tick.getRunId(), tick, now));
+    flush();
     context.commit();
   }
 }

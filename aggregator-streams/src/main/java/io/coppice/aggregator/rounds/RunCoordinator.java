@@ -6,6 +6,7 @@ import static io.coppice.run.Fault.fault;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
+import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
 import io.coppice.run.Fault;
@@ -48,6 +49,7 @@ import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.SignatureCopy;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
@@ -101,6 +103,9 @@ final class RunCoordinator {
   /** With larger weights, a mean of many updates would not be exact. */
   private static final long MAX_SAMPLES = 1 << 29;
 
+  /** A closed round and its aggregates name every contributor, and each must fit into a record. */
+  private static final int BYTES_PER_AGENT = 256;
+
   interface Ledger {
     void write(LedgerEntry entry, long at);
   }
@@ -110,6 +115,7 @@ final class RunCoordinator {
   private final RunStore store;
   private final Ledger ledger;
   private final int shardPartitions;
+  private final int maxAgents;
 
   /** The newest mask, without its bitmaps; null before the first. */
   private MaskPublished mask;
@@ -125,11 +131,12 @@ final class RunCoordinator {
 
   private final PrunerChoice pruners;
 
-  RunCoordinator(RunDefinition run, RunStore store, Ledger ledger, int shardPartitions) {
+  RunCoordinator(RunDefinition run, RunStore store, Ledger ledger, Sizing sizing) {
     this.run = run;
     this.store = store;
     this.ledger = ledger;
-    this.shardPartitions = shardPartitions;
+    this.shardPartitions = sizing.shardPartitions();
+    this.maxAgents = sizing.recordBytes() / BYTES_PER_AGENT;
     String id = run.id() + "/";
     RunProgress progress = store.progress().computeIfAbsent(run.id(), k -> RunState.initial());
     progress.setPatienceEndsAt(null); // nobody could answer while the coordinator was down
@@ -137,9 +144,9 @@ final class RunCoordinator {
         new RunState(
             run,
             progress,
-            store.table("agent/" + id, Agent.class),
-            store.table("participant/" + id, Participant.class),
-            store.get("named/" + id, ContributorsNamed.class).orElse(null));
+            store.agents(run.id()),
+            store.participants(run.id()),
+            store.named(run.id()).orElse(null));
     this.mask = store.get("mask/" + run.id(), MaskPublished.class).orElse(null);
     this.submissions = store.table("submission/" + id, UpdateSubmitted.class);
     this.checks = store.table("check/" + id, UpdateChecked.class);
@@ -381,7 +388,7 @@ final class RunCoordinator {
                     ? Math.max(at, state.progress().getDeadlineAt())
                     : at));
     append(named, at);
-    store.put("named/" + run.id() + "/", ContributorsNamed.class, named);
+    store.putNamed(run.id(), named);
     forgetAttempts();
   }
 
@@ -478,6 +485,13 @@ final class RunCoordinator {
           "The public key is not an Ed25519 key as X.509 SubjectPublicKeyInfo in DER.");
     }
     throwIf(state.refusal(joined.getAgentId(), key));
+    if (state.agents().size() >= maxAgents && !state.agents().containsKey(joined.getAgentId())) {
+      throw unusable(
+          RejectReason.NOT_A_PARTICIPANT,
+          "Run %s has %d agents; more would not fit into the records of this cluster.",
+          run.id(),
+          maxAgents);
+    }
     append(
         new AgentAccepted(
             joined.getAgentId(),
@@ -501,12 +515,7 @@ final class RunCoordinator {
           expected,
           next.getVersion());
     }
-    boolean isDue =
-        mask == null
-            || (state.phase() != Phase.STARTING
-                && state.phase() != Phase.ROUND_OPEN
-                && next.getEffectiveRound() == state.round() + 1);
-    if (!isDue) {
+    if (next.getEffectiveRound() > state.lastClosedRound() + 1) {
       throw unusable(
           RejectReason.WRONG_MASK,
           "A mask for round %d cannot come in round %d, phase %s.",
@@ -552,12 +561,22 @@ final class RunCoordinator {
             && !isBeforeRounds()
             && !state.progress().getDue()
             && submission.getRound() == state.round()
-            && isAsked(agentId);
+            && isAsked(agentId)
+            && admission()
+                .statement(submission, state.agents().get(agentId).getMaxWeight())
+                .isEmpty();
     if (mayWait && !isChecked(agentId, ContentDigest.of(submission))) {
       submissions.put(agentId, submission);
     } else {
-      take(submission, at);
+      take(submission, Optional.empty(), at);
     }
+  }
+
+  /** Gives a verdict on a submission whose content must not be checked or stored. */
+  void refuse(UpdateSubmitted submission, Fault fault, long at) throws UnusableRecordException {
+    throwIf(Fault.ofName("Agent id", submission.getAgentId()));
+    takeDeferred(submission.getAgentId(), at);
+    take(submission, Optional.of(fault), at);
   }
 
   private boolean isAsked(String agentId) {
@@ -567,7 +586,7 @@ final class RunCoordinator {
 
   private void takeDeferred(String agentId, long at) {
     if (isAsked(agentId) && submissions.containsKey(agentId)) {
-      take(submissions.remove(agentId), at);
+      take(submissions.remove(agentId), Optional.empty(), at);
     }
   }
 
@@ -590,7 +609,7 @@ final class RunCoordinator {
         || Signatures.isSignedBy(submission, key);
   }
 
-  private void take(UpdateSubmitted submission, long at) {
+  private void take(UpdateSubmitted submission, Optional<Fault> known, long at) {
     String agentId = submission.getAgentId();
     ByteBuffer digest = ContentDigest.of(submission);
     Agent agent = state.sender(agentId).orElse(null);
@@ -616,8 +635,9 @@ final class RunCoordinator {
     Admission admission = admission();
     Basis basis = submission.getBasis();
     Optional<Fault> wrong =
-        admission
-            .statement(submission, agent.getMaxWeight())
+        known
+            .or(() -> otherList(submission))
+            .or(() -> admission.statement(submission, agent.getMaxWeight()))
             .or(
                 () ->
                     basis == null
@@ -653,12 +673,6 @@ final class RunCoordinator {
     if ((state.phase() != Phase.ROUND_OPEN && !unblinds) || round < state.round()) {
       return fault(RejectReason.LATE, "Round %d takes no more updates.", round);
     }
-    if (unblinds && !submission.getUnblinds().equals(namedDigest())) {
-      return fault(
-          RejectReason.MALFORMED,
-          "The keeper has answered another list of round %d's updates.",
-          round);
-    }
     if (participant == null) {
       return fault(RejectReason.NOT_A_PARTICIPANT, "The agent was not asked in round %d.", round);
     }
@@ -671,8 +685,17 @@ final class RunCoordinator {
         : Optional.empty();
   }
 
-  private ByteBuffer namedDigest() {
-    return ContentDigest.of(run.id(), state.named().orElseThrow());
+  /** Checks that a keeper has answered the list of contributors that the ledger has. */
+  private Optional<Fault> otherList(UpdateSubmitted submission) {
+    return state
+        .named()
+        .filter(named -> !ContentDigest.of(run.id(), named).equals(submission.getUnblinds()))
+        .flatMap(
+            named ->
+                fault(
+                    RejectReason.MALFORMED,
+                    "The keeper has answered another list of round %d's updates.",
+                    named.getRound()));
   }
 
   /** Adds the check of one partition. */
@@ -749,7 +772,7 @@ final class RunCoordinator {
             submission.getAgentId(),
             ContentDigest.of(submission),
             fault.reason(),
-            fault.detail()),
+            InputRecords.shortened(fault.detail())),
         at);
   }
 

@@ -1,18 +1,30 @@
 package io.coppice.aggregator.rounds;
 
 import io.coppice.aggregator.records.StateCodec;
+import io.coppice.aggregator.state.EarlyJoin;
+import io.coppice.aggregator.task.RawRecord;
+import io.coppice.aggregator.task.TaskStore;
+import io.coppice.run.ledger.Agent;
+import io.coppice.run.ledger.Participant;
 import io.coppice.run.ledger.RunProgress;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.ledger.Status;
+import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.common.serialization.StringSerializer;
-import org.apache.kafka.streams.state.KeyValueStore;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * The state of the round coordinator. It has many small entries, so that no record rewrites
@@ -40,12 +52,11 @@ final class RunStore {
       this.prefix = prefix;
       this.encoder = encoder(type);
       BinaryMessageDecoder<V> decoder = StateCodec.decoder(type);
-      try (var entries = store.prefixScan(prefix, new StringSerializer())) {
-        entries.forEachRemaining(
-            entry ->
-                super.put(
-                    entry.key.substring(prefix.length()), StateCodec.decode(decoder, entry.value)));
-      }
+      store
+          .scan(prefix)
+          .forEach(
+              (key, value) ->
+                  super.put(key.substring(prefix.length()), StateCodec.decode(decoder, value)));
     }
 
     @Override
@@ -68,18 +79,17 @@ final class RunStore {
       super.clear();
     }
 
-    /** The store's own method would first read the old value. */
     private void delete(Object key) {
       store.put(prefix + key, null);
     }
   }
 
-  private final KeyValueStore<String, byte[]> store;
+  private final TaskStore store;
 
   /** By run id. */
   private final Table<RunProgress> progress;
 
-  RunStore(KeyValueStore<String, byte[]> store) {
+  RunStore(TaskStore store) {
     this.store = store;
     this.progress = table("progress/", RunProgress.class);
   }
@@ -123,7 +133,82 @@ final class RunStore {
     return get("definition/" + runId, TrainingRun.class);
   }
 
-  void putDefinition(TrainingRun run) {
+  /** The timestamp of a run's definition, in milliseconds since the epoch. */
+  long since(String runId) {
+    return ByteBuffer.wrap(store.get("since/" + runId)).getLong();
+  }
+
+  void putDefinition(TrainingRun run, long since) {
     put("definition/" + run.getRunId(), TrainingRun.class, run);
+    store.put("since/" + run.getRunId(), ByteBuffer.allocate(Long.BYTES).putLong(since).array());
+  }
+
+  Table<Agent> agents(String runId) {
+    return table("agent/" + runId + "/", Agent.class);
+  }
+
+  Table<Participant> participants(String runId) {
+    return table("participant/" + runId + "/", Participant.class);
+  }
+
+  Optional<ContributorsNamed> named(String runId) {
+    return get("named/" + runId, ContributorsNamed.class);
+  }
+
+  void putNamed(String runId, ContributorsNamed named) {
+    put("named/" + runId, ContributorsNamed.class, named);
+  }
+
+  /** Stores a run as its ledger shows it: without submissions that wait, and without digests. */
+  void put(RunState run, int shardPartitions) {
+    String id = run.run().id();
+    putDefinition(run.run().definition(), run.run().since());
+    run.agents().forEach(agents(id)::put);
+    run.participants().values().stream()
+        .filter(participant -> participant.getStatus() == Status.PENDING)
+        .forEach(participant -> participant.setStatus(Status.ASKED));
+    run.participants().forEach(participants(id)::put);
+    run.named().ifPresent(named -> putNamed(id, named));
+    ClosedAggregates.of(run, shardPartitions)
+        .ifPresent(closed -> run.progress().setDigestsMissing(closed.partitionsInvolved()));
+    progress.put(id, run.progress());
+  }
+
+  /** Whether the run's ledger could not be read, so that nothing may be added to it. */
+  boolean isUnreadable(String runId) {
+    return store.get("unreadable/" + runId) != null;
+  }
+
+  void putUnreadable(String runId) {
+    store.put("unreadable/" + runId, new byte[0]);
+  }
+
+  /** Keeps a join or a mask until its run is defined. */
+  void putEarly(String runId, RawRecord record) {
+    String offset = HexFormat.of().toHexDigits(record.offset());
+    put(
+        "early/" + runId + "/" + record.topic() + "/" + offset,
+        EarlyJoin.class,
+        new EarlyJoin(
+            ByteBuffer.wrap(record.key()), ByteBuffer.wrap(record.value()), record.timestamp()));
+  }
+
+  /** Removes and returns the records that waited for a run: first its joins, then its masks. */
+  List<RawRecord> takeEarly(String runId, int partition) {
+    Table<EarlyJoin> early = table("early/" + runId + "/", EarlyJoin.class);
+    List<RawRecord> records = new ArrayList<>();
+    early.forEach(
+        (place, record) ->
+            records.add(
+                new RawRecord(
+                    Topic.valueOf(place.split("/", 2)[0]),
+                    partition,
+                    HexFormat.fromHexDigitsToLong(place.split("/", 2)[1]),
+                    record.getTimestamp(),
+                    Utils.toArray(record.getKey()),
+                    Utils.toArray(record.getValue()),
+                    List.of())));
+    early.clear();
+    return records;
   }
 }

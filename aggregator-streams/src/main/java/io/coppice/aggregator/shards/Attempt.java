@@ -6,6 +6,7 @@ import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.SignatureCopy;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.UpdateChecked;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
@@ -55,14 +56,6 @@ final class Attempt {
     signature = copy;
   }
 
-  Optional<SignatureCopy> signature() {
-    return Optional.ofNullable(signature);
-  }
-
-  int int16Shards() {
-    return int16Shards;
-  }
-
   Optional<Summand> summand(ShardId shard) {
     return Optional.ofNullable(summands.get(shard));
   }
@@ -72,8 +65,30 @@ final class Attempt {
     return summands.size() >= expectedShards;
   }
 
+  /** The report on a complete update, for the coordinator. */
+  UpdateChecked check(RoundId round, int partition) {
+    return new UpdateChecked(
+        round.runId(),
+        round.round(),
+        claims.getAgentId(),
+        claims.getSubmission(),
+        partition,
+        claims.getMaskVersion(),
+        claims.getWeight(),
+        claims.getDeltaShards(),
+        claims.getImportanceShards(),
+        digests(),
+        null,
+        "",
+        claims.getBlinded(),
+        squares(),
+        claims.getExact(),
+        int16Shards,
+        signature);
+  }
+
   /** Sum of the squares of the delta's values. */
-  double squares() {
+  private double squares() {
     return summands.values().stream()
         .filter(summand -> summand.shard().kind() == ShardKind.DELTA)
         .mapToDouble(summand -> summand.reference().getSquares())
@@ -81,7 +96,7 @@ final class Attempt {
   }
 
   /** Digests of the shards, by kind and index. */
-  List<ShardDigest> digests() {
+  private List<ShardDigest> digests() {
     return summands.values().stream()
         .map(
             s ->

@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * An open round on the heap: the shards of each update, and the sums so far. All of it can be
@@ -35,6 +36,10 @@ final class OpenRound {
 
   Optional<Attempt> attempt(AttemptId id) {
     return Optional.ofNullable(attempts.get(id));
+  }
+
+  Stream<Attempt> completeAttempts() {
+    return attempts.values().stream().filter(Attempt::isComplete);
   }
 
   /**

@@ -2,17 +2,15 @@ package io.coppice.aggregator.shards;
 
 import io.coppice.aggregator.records.StateCodec;
 import io.coppice.aggregator.state.Reference;
+import io.coppice.aggregator.task.TaskStore;
+import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.HexFormat;
-import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
 import org.apache.avro.message.BinaryMessageDecoder;
-import org.apache.kafka.common.serialization.StringSerializer;
-import org.apache.kafka.streams.state.KeyValueIterator;
-import org.apache.kafka.streams.state.KeyValueStore;
 
 /**
  * The state of a shard aggregator: references to the update records of open rounds, and the last
@@ -20,14 +18,15 @@ import org.apache.kafka.streams.state.KeyValueStore;
  * the changelog.
  *
  * <p>Keys are text. {@code reference/RUN/ROUND/KIND/SHARD/OFFSET}, with hexadecimal numbers, sorts
- * in that order. The other key is {@code closed/RUN}.
+ * in that order. The other keys are {@code closed/RUN} and {@code digests/RUN}.
  */
-record ReferenceStore(KeyValueStore<String, byte[]> store) {
+record ReferenceStore(TaskStore store) {
 
   static final String NAME = "shard-references";
 
   private static final String REFERENCES = "reference/";
   private static final String CLOSED = "closed/";
+  private static final String DIGESTS = "digests/";
   private static final HexFormat HEX = HexFormat.of();
 
   /** Makes rounds, which start at -1, sort as text. */
@@ -42,19 +41,26 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
 
   /** Visits all references in the order of their keys. */
   void forEach(Consumer<Summand> action) {
-    try (KeyValueIterator<String, byte[]> entries =
-        store.prefixScan(REFERENCES, new StringSerializer())) {
-      entries.forEachRemaining(entry -> action.accept(summand(entry.key, entry.value)));
-    }
+    store.scan(REFERENCES).forEach((key, value) -> action.accept(summand(key, value)));
   }
 
   void deleteRound(RoundId round) {
-    List<String> keys = new ArrayList<>();
-    try (KeyValueIterator<String, byte[]> entries =
-        store.prefixScan(prefix(round), new StringSerializer())) {
-      entries.forEachRemaining(entry -> keys.add(entry.key));
-    }
-    keys.forEach(key -> store.put(key, null)); // delete() would first read the old value
+    store.scan(prefix(round)).keySet().forEach(key -> store.put(key, null));
+  }
+
+  /** The last report of a run's aggregates. The coordinator asks for it after it lost its state. */
+  Optional<AggregateDigests> digests(String runId) {
+    return Optional.ofNullable(
+        StateCodec.decode(AggregateDigests.getDecoder(), store.get(DIGESTS + runId)));
+  }
+
+  void putDigests(AggregateDigests digests) {
+    store.put(
+        DIGESTS + digests.getRunId(), StateCodec.encode(AggregateDigests.getEncoder(), digests));
+  }
+
+  void deleteDigests(String runId) {
+    store.put(DIGESTS + runId, null);
   }
 
   /** The last closed round of a run. */
@@ -81,7 +87,7 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
         + HEX.toHexDigits(s.offset());
   }
 
-  static Summand summand(String key, byte[] value) {
+  private static Summand summand(String key, byte[] value) {
     String[] parts = key.split("/");
     return new Summand(
         new RoundId(parts[1], Integer.parseInt(parts[2], 16) - ROUND_SHIFT),

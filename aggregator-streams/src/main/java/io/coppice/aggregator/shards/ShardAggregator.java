@@ -9,13 +9,21 @@ import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.state.Reference;
+import io.coppice.aggregator.task.Ledgers;
+import io.coppice.aggregator.task.RawRecord;
+import io.coppice.aggregator.task.TaskProcessor;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.Outliers;
 import io.coppice.run.ledger.PartitionShards;
+import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.ShardValues;
+import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.AggregateShard;
@@ -24,7 +32,6 @@ import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunContext;
@@ -36,20 +43,16 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.streams.processor.PunctuationType;
-import org.apache.kafka.streams.processor.api.Processor;
-import org.apache.kafka.streams.processor.api.ProcessorContext;
 import org.apache.kafka.streams.processor.api.Record;
-import org.apache.kafka.streams.processor.api.RecordMetadata;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,7 +64,7 @@ import org.slf4j.LoggerFactory;
  * The input topic is the state. Storing a sum after every record would write as many bytes to the
  * changelog as the input has, and cut the throughput to a seventh. A reference to the record costs
  * a thousandth of that. So the sums are on the heap, and the store has the offsets of their
- * summands. After a crash or a rebalance, init() reads exactly those records again.
+ * summands. After a crash or a rebalance, load() reads exactly those records again.
  *
  * Floating-point addition is not associative, so summands are always added in the order of their
  * offsets. The result is the same whether a sum grew record by record, was rebuilt after a crash,
@@ -71,9 +74,9 @@ import org.slf4j.LoggerFactory;
  * rejected update) or too few (no space, or a second attempt). RoundClosed names the contributors
  * and their submissions. If a sum does not have exactly those, it is computed again.
  */
-public final class ShardAggregator implements Processor<byte[], byte[], byte[], SpecificRecord> {
+public final class ShardAggregator extends TaskProcessor {
 
-  /** The one state store. A cache would not help, because entries are never rewritten. */
+  /** The one state store. */
   public static final String STORE = ReferenceStore.NAME;
 
   /** The names of the topology's sinks. */
@@ -90,44 +93,41 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
 
   private static final Logger log = LoggerFactory.getLogger(ShardAggregator.class);
 
-  private final LogSerdes serdes;
-  private final String closesTopic;
+  /** Longer gaps of unwanted records are skipped instead of read. */
+  private static final long WORTH_A_SEEK = 64;
+
+  /** The most that one shard adds to the report on its update. */
+  private static final int BYTES_PER_DIGEST = 48;
+
   private final int partitions;
-  private final Supplier<? extends UpdateLog> updateLogs;
   private final long room;
-  private final Telemetry telemetry;
 
   private final Map<RoundId, OpenRound> openRounds = new HashMap<>();
 
   /** The last closed round of each run. The next one probably has as many updates. */
   private final Map<String, RoundClosed> lastRounds = new HashMap<>();
 
-  private ProcessorContext<byte[], SpecificRecord> context;
+  /** The aggregates that a rebuild has found in the log, so that it does not write them again. */
+  private final List<WrittenAggregate> written = new ArrayList<>();
+
   private ReferenceStore references;
-  private int partition;
-  private UpdateLog updates;
   private ShardMeters meters;
   private final ShardValues values = new ShardValues();
 
   /**
-   * @param closesTopic full name of the topic of closed rounds; the other input is updates
-   * @param updateLogs creates one log per task
+   * @param isOwn whether it has the number of a task, which others cannot be expected to write
+   */
+  private record WrittenAggregate(RoundId round, ShardId shard, ByteBuffer digest, boolean isOwn) {}
+
+  /**
    * @param room maximum number of values in a task's sums; further rounds are summed when they
    *     close
    */
-  public ShardAggregator(
-      LogSerdes serdes,
-      String closesTopic,
-      int partitions,
-      Supplier<? extends UpdateLog> updateLogs,
-      long room,
-      Telemetry telemetry) {
-    this.serdes = serdes;
-    this.closesTopic = closesTopic;
-    this.partitions = partitions;
-    this.updateLogs = updateLogs;
+  public ShardAggregator(TaskSetup setup, long room) {
+    super(
+        setup, STORE, REJECTS, InputRecords.BY_SHARD, List.of(Topic.AGGREGATES, Topic.IMPORTANCE));
+    this.partitions = setup.sizing().shardPartitions();
     this.room = room;
-    this.telemetry = telemetry;
   }
 
   /**
@@ -139,70 +139,53 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   }
 
   @Override
-  public void init(ProcessorContext<byte[], SpecificRecord> context) {
-    this.context = context;
-    this.references = new ReferenceStore(context.getStateStore(STORE));
-    this.partition = context.taskId().partition();
-    this.updates = updateLogs.get();
-    this.meters = telemetry.shards(partition);
-    rebuild();
+  protected void open() {
+    references = new ReferenceStore(store);
+    meters = setup.telemetry().shards(partition);
     context.schedule(
         Telemetry.SWEEP, PunctuationType.WALL_CLOCK_TIME, now -> meters.forgetIdleRuns());
   }
 
   @Override
   public void close() {
-    if (updates != null) {
-      updates.close();
-    }
+    super.close();
     if (meters != null) {
       meters.close();
     }
   }
 
   @Override
-  public void process(Record<byte[], byte[]> message) {
-    RecordMetadata origin = context.recordMetadata().orElseThrow();
-    try {
-      if (origin.topic().equals(closesTopic)) {
-        onClose(InputRecords.decode(serdes.closes, closesTopic, message.value()), message);
-      } else {
-        onUpdate(
-            InputRecords.decode(serdes.updates, origin.topic(), message.value()),
-            origin.offset(),
-            message);
-      }
-    } catch (UnusableRecordException e) {
-      log.debug("{}-{}@{}: {}", origin.topic(), origin.partition(), origin.offset(), e.fault());
-      telemetry.recordRejected(
-          origin.topic().equals(closesTopic) ? Topic.CLOSES : Topic.UPDATES, e.fault().reason());
-      context.forward(
-          message.withValue(
-              InputRecords.rejected(
-                  origin.topic(), origin.partition(), origin.offset(), e.fault(), message.value())),
-          REJECTS);
-    }
+  protected void handle(RawRecord record) {
+    attempt(
+        record,
+        () -> {
+          if (record.topic() == Topic.CLOSES) {
+            onClose(InputRecords.decode(serdes.closes, record.value()), record);
+          } else {
+            onUpdate(InputRecords.decode(serdes.updates, record.value()), record);
+          }
+        });
   }
 
   // Updates
 
-  private void onUpdate(UpdateShard shard, long offset, Record<byte[], byte[]> message)
-      throws UnusableRecordException {
+  private void onUpdate(UpdateShard shard, RawRecord message) throws UnusableRecordException {
     UnusableRecordException.throwIf(ShardChecks.sender(shard));
     Optional<Fault> untimely = ShardChecks.round(shard, references.lastClosed(shard.getRunId()));
     if (untimely.isPresent()) {
       // Only the time is wrong, not the record: no copy in rejects.
-      report(shard, Optional.empty(), untimely, message);
+      report(shard, untimely.get(), message);
       return;
     }
     Summand summand;
     try {
       UnusableRecordException.throwIf(ShardChecks.key(shard, message.key()));
-      summand = check(shard, offset);
+      summand = check(shard, message.offset());
     } catch (UnusableRecordException e) {
-      report(shard, Optional.empty(), Optional.of(e.fault()), message);
+      report(shard, e.fault(), message);
       throw e;
     }
+
     OpenRound round = openRounds.computeIfAbsent(summand.round(), id -> new OpenRound(partitions));
     Attempt attempt = round.attempt(summand);
     boolean repeated = attempt.has(summand.shard());
@@ -216,7 +199,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     if (attempt.isComplete()) {
       // Report again if a shard is repeated: after another rejection, the sender may repeat the
       // same update.
-      report(shard, Optional.of(attempt), Optional.empty(), message);
+      tell(
+          CHECKS, shard.getRunId(), attempt.check(summand.round(), partition), message.timestamp());
       if (round.hasAll(expectedUpdates(shard))) {
         context.commit(); // probably the last report that the coordinator waits for
       }
@@ -244,6 +228,10 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   /** Checks a shard and reads it into {@link #values}. */
   private Summand check(UpdateShard shard, long offset) throws UnusableRecordException {
     UnusableRecordException.throwIf(ShardChecks.fields(shard, partition, partitions));
+    long shards = (long) shard.getDeltaShards() + shard.getImportanceShards();
+    if ((shards / partitions + 2) * BYTES_PER_DIGEST > setup.maxValueBytes()) {
+      throw unusable(RejectReason.WRONG_SHAPE, "A report on %d shards fits no record.", shards);
+    }
     UnusableRecordException.throwIf(ShardChecks.values(shard, values.read(shard)));
     Summand summand =
         new Summand(
@@ -276,11 +264,10 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     return summand;
   }
 
-  private void report(
-      UpdateShard shard,
-      Optional<Attempt> complete,
-      Optional<Fault> fault,
-      Record<byte[], byte[]> message) {
+  private void report(UpdateShard shard, Fault fault, RawRecord message) {
+    if (isRebuilding() && fault.reason() == RejectReason.LATE) {
+      return; // an update of an earlier round
+    }
     UpdateChecked checked =
         new UpdateChecked(
             shard.getRunId(),
@@ -292,22 +279,30 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             shard.getWeight(),
             shard.getDeltaShards(),
             shard.getImportanceShards(),
-            complete.map(Attempt::digests).orElse(List.of()),
-            fault.map(Fault::reason).orElse(null),
-            fault.map(Fault::detail).orElse(""),
+            List.of(),
+            fault.reason(),
+            InputRecords.shortened(fault.detail()),
             ShardValues.isBlinded(shard.getEncoding()),
-            complete.map(Attempt::squares).orElse(0.0),
+            0.0,
             ShardValues.isExact(shard),
-            complete.map(Attempt::int16Shards).orElse(0),
-            complete.flatMap(Attempt::signature).orElse(null));
-    context.forward(
-        new Record<>(shard.getRunId().getBytes(UTF_8), checked, message.timestamp()), CHECKS);
+            0,
+            null);
+    tell(CHECKS, shard.getRunId(), checked, message.timestamp());
+  }
+
+  /** Sends a report to the run's coordinator. */
+  private void tell(String sink, String runId, SpecificRecord report, long at) {
+    send(sink, new Record<>(runId.getBytes(UTF_8), report, at));
   }
 
   // Closed rounds
 
-  private void onClose(LedgerEntry entry, Record<byte[], byte[]> message)
-      throws UnusableRecordException {
+  private void onClose(LedgerEntry entry, RawRecord message) throws UnusableRecordException {
+    UnusableRecordException.throwIf(Fault.ofName("Run id", entry.getRunId()));
+    if (LedgerEvent.of(entry) instanceof LedgerEvent.Accepted) {
+      reportAgain(entry.getRunId(), message.timestamp());
+      return;
+    }
     if (LedgerEvent.of(entry) instanceof LedgerEvent.Finished(var end)) {
       if (!ContentDigest.of(entry.getRunId(), end).equals(end.getDigest())) {
         throw unusable(RejectReason.DIGEST_MISMATCH, "The digest does not match the content.");
@@ -319,20 +314,53 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       throw unusable(RejectReason.MALFORMED, "This topic is only for closed rounds and runs.");
     }
     UnusableRecordException.throwIf(ShardChecks.close(entry.getRunId(), closed));
+    int last = references.lastClosed(entry.getRunId()).orElse(ShardChecks.BEFORE_ALL_ROUNDS);
+    if (closed.getRound() <= last) {
+      if (isRebuilding()) {
+        return;
+      }
+      throw unusable(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound());
+    }
+    boolean isSpread = message.header(InputRecords.SPREAD_HEADER).isPresent();
     try (RunContext _ = RunContext.of(entry.getRunId(), closed.getRound())) {
-      close(new RoundId(entry.getRunId(), closed.getRound()), closed, message);
+      close(
+          new RoundId(entry.getRunId(), closed.getRound()), closed, isSpread, message.timestamp());
     }
   }
 
-  private void close(RoundId id, RoundClosed closed, Record<byte[], byte[]> message)
-      throws UnusableRecordException {
-    if (closed.getRound()
-        <= references.lastClosed(id.runId()).orElse(ShardChecks.BEFORE_ALL_ROUNDS)) {
-      throw unusable(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound());
+  /** The run's coordinator has rebuilt its state, and the log may lack the earlier reports. */
+  private void reportAgain(String runId, long at) {
+    references.digests(runId).ifPresent(digests -> tell(DIGESTS, runId, digests, at));
+    for (RoundId id : openRoundsOf(runId)) {
+      openRounds
+          .get(id)
+          .completeAttempts()
+          .forEach(attempt -> tell(CHECKS, runId, attempt.check(id, partition), at));
     }
-    boolean isSpread = message.headers().lastHeader(InputRecords.SPREAD_HEADER) != null;
-    NavigableMap<ShardId, List<Summand>> summands =
-        summands(id, closed, PartitionShards.in(id.runId(), isSpread, partition, partitions));
+    context.commit();
+  }
+
+  private List<RoundId> openRoundsOf(String runId) {
+    return openRounds.keySet().stream().filter(id -> id.runId().equals(runId)).toList();
+  }
+
+  private void close(RoundId id, RoundClosed closed, boolean isSpread, long at)
+      throws UnusableRecordException {
+    PartitionShards own = PartitionShards.in(id.runId(), isSpread, partition, partitions);
+    NavigableMap<ShardId, List<Summand>> summands;
+    try {
+      summands = summands(id, closed, own);
+    } catch (UnusableRecordException _) {
+      // After offsets and store went back together, a close can overtake its updates.
+      readAhead(Topic.UPDATES).forEach(this::handle);
+      try {
+        summands = summands(id, closed, own);
+      } catch (UnusableRecordException e) {
+        log.error("{}", e.getMessage());
+        meters.cannotClose(id.runId(), id.round(), e.getMessage());
+        throw e;
+      }
+    }
     Map<ShardId, Accumulator> sums = sums(id, closed, summands);
     long totalWeight = closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
     List<AggregateDigest> digests = new ArrayList<>();
@@ -340,23 +368,39 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
         (shard, parts) -> {
           AggregateShard aggregate =
               aggregate(id, closed, shard, parts, sums.get(shard), totalWeight);
-          digests.add(new AggregateDigest(shard.kind(), shard.shard(), aggregate.getDigest()));
-          byte[] key = LogKeys.shard(id.runId(), shard.kind(), shard.shard()).getBytes(UTF_8);
-          meters.written(id.runId(), aggregate.getValues().remaining());
-          context.forward(
-              new Record<>(key, aggregate, message.timestamp()), sink(shard.kind(), isSpread));
+          ByteBuffer digest = write(id, shard, aggregate, isSpread, at);
+          digests.add(new AggregateDigest(shard.kind(), shard.shard(), digest));
         });
     if (!digests.isEmpty()) {
       int voided = (int) sums.values().stream().filter(sum -> sum.isVoid(closed)).count();
       AggregateDigests made =
           new AggregateDigests(id.runId(), id.round(), partition, digests, voided);
-      context.forward(new Record<>(id.runId().getBytes(UTF_8), made, message.timestamp()), DIGESTS);
+      references.putDigests(made);
+      tell(DIGESTS, id.runId(), made, at);
+    } else {
+      references.deleteDigests(id.runId());
     }
     forget(id);
     lastRounds.put(id.runId(), closed);
     context.commit(); // all agents wait for the aggregates
     meters.closed(id.runId(), id.round());
     meters.onHeap(openRounds.size(), valuesOnHeap());
+  }
+
+  /** Writes an aggregate, unless the log already has it. Returns the digest of the log's. */
+  private ByteBuffer write(
+      RoundId id, ShardId shard, AggregateShard aggregate, boolean isSpread, long at) {
+    for (WrittenAggregate old : written) {
+      if (old.round.equals(id)
+          && old.shard.equals(shard)
+          && (old.isOwn || old.digest.equals(aggregate.getDigest()))) {
+        return old.digest;
+      }
+    }
+    byte[] key = LogKeys.shard(id.runId(), shard.kind(), shard.shard()).getBytes(UTF_8);
+    meters.written(id.runId(), aggregate.getValues().remaining());
+    sendEvidence(sink(shard.kind(), isSpread), new Record<>(key, aggregate, at));
+    return aggregate.getDigest();
   }
 
   /** The contributors' records for every shard of this partition, in the order of their offsets. */
@@ -390,20 +434,16 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
    * not from this coordinator, and the round stays open.
    */
   private UnusableRecordException missing(RoundId id, ShardId shard, AttemptId attempt) {
-    Fault fault =
-        Fault.of(
-            RejectReason.INCOMPLETE,
-            "Round %d of run %s closed with agent %s, but partition %d never had its %s"
-                + " shard %d: the round coordinator and this aggregator do not agree.",
-            id.round(),
-            id.runId(),
-            attempt.agentId(),
-            partition,
-            shard.kind(),
-            shard.shard());
-    log.error("{}", fault.detail());
-    meters.cannotClose(id.runId(), id.round(), fault.detail());
-    return new UnusableRecordException(fault);
+    return unusable(
+        RejectReason.INCOMPLETE,
+        "Round %d of run %s closed with agent %s, but partition %d never had its %s"
+            + " shard %d: the round coordinator and this aggregator do not agree.",
+        id.round(),
+        id.runId(),
+        attempt.agentId(),
+        partition,
+        shard.kind(),
+        shard.shard());
   }
 
   private static void sameLength(ShardId shard, List<Summand> parts)
@@ -489,26 +529,108 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
 
   /** A run that was finished early has abandoned its open round, whose updates are still here. */
   private void finish(String runId) {
-    int last = references.lastClosed(runId).orElse(ShardChecks.BEFORE_ALL_ROUNDS);
-    forget(new RoundId(runId, last + ShardChecks.ROUNDS_AHEAD));
+    forget(new RoundId(runId, ShardChecks.AFTER_ALL_ROUNDS));
+    references.deleteDigests(runId);
     lastRounds.remove(runId);
     meters.onHeap(openRounds.size(), valuesOnHeap());
   }
 
   private void forget(RoundId closed) {
-    int first = references.lastClosed(closed.runId()).orElse(ShardChecks.BEFORE_ALL_ROUNDS) + 1;
-    for (int r = first; r <= closed.round(); r++) {
-      RoundId round = new RoundId(closed.runId(), r);
-      references.deleteRound(round);
-      openRounds.remove(round);
+    for (RoundId round : openRoundsOf(closed.runId())) {
+      if (round.round() <= closed.round()) {
+        references.deleteRound(round);
+        openRounds.remove(round);
+      }
     }
     references.putLastClosed(closed);
   }
 
   // State
 
-  /** Restores the heap from the stored references. Also runs when Streams revives a task. */
-  private void rebuild() {
+  @Override
+  protected int rebuild() {
+    Map<String, LastClose> closes = new HashMap<>();
+    Ledgers ledgers =
+        new Ledgers(serdes, (run, event, at) -> LastClose.note(closes, run, event, at));
+    for (int p = 0; p < setup.sizing().runPartitions(); p++) {
+      ledgers.read(history, p);
+    }
+    ledgers.unreadable().forEach(this::finish);
+    long since = ledgers.latest();
+    for (RunState run : ledgers.runs().values()) {
+      String runId = run.run().id();
+      LastClose last = closes.get(runId);
+      if (run.phase() == Phase.FINISHED) {
+        finish(runId);
+      } else if (last == null) {
+        since = Math.min(since, run.run().since());
+      } else {
+        // The last round is summed again, because its aggregates or its report may be missing.
+        references.putLastClosed(new RoundId(runId, last.closed.getRound() - 1));
+        since = Math.min(since, last.updatesSince);
+      }
+    }
+    findWritten(Topic.AGGREGATES, since);
+    findWritten(Topic.IMPORTANCE, since);
+    // The closes come first, so that all their updates are read.
+    List<RawRecord> newer = replay(Topic.CLOSES, ledgers.latest()).toList();
+    replay(Topic.UPDATES, since).forEach(this::handle);
+    closes.keySet().retainAll(ledgers.runs().keySet());
+    closes.forEach((runId, last) -> closeAgain(ledgers.runs().get(runId).run(), last));
+    newer.forEach(this::handle);
+    written.clear();
+    return ledgers.runs().size();
+  }
+
+  /**
+   * The last closed round of an unfinished run.
+   *
+   * @param at timestamp of its ledger entry
+   * @param updatesSince its updates are not older, because they sign the close before
+   */
+  private record LastClose(RoundClosed closed, long at, long updatesSince) {
+
+    static void note(Map<String, LastClose> all, RunState run, LedgerEvent event, long at) {
+      String id = run.run().id();
+      if (event instanceof LedgerEvent.Closed(var closed)) {
+        long since = all.containsKey(id) ? all.get(id).at : run.run().since();
+        all.put(id, new LastClose(closed, at, since));
+      } else if (event instanceof LedgerEvent.Finished) {
+        all.remove(id);
+      }
+    }
+  }
+
+  private void findWritten(Topic topic, long since) {
+    history
+        .readSince(topic, partition, Math.max(0, since - RunDefinition.CLOCK_SLACK_MILLIS))
+        .forEach(
+            record -> {
+              try {
+                AggregateShard found = InputRecords.decode(serdes.aggregates, record.value());
+                written.add(
+                    new WrittenAggregate(
+                        new RoundId(found.getRunId(), found.getRound()),
+                        new ShardId(found.getKind(), found.getShard()),
+                        found.getDigest(),
+                        record.sequence().isPresent()));
+              } catch (UnusableRecordException _) {
+                // No task wrote it.
+              }
+            });
+  }
+
+  private void closeAgain(RunDefinition run, LastClose last) {
+    RoundId id = new RoundId(run.id(), last.closed.getRound());
+    try {
+      close(id, last.closed, run.definition().getSpread(), last.at);
+    } catch (UnusableRecordException _) {
+      // The health check shows it, and the other runs continue.
+    }
+  }
+
+  @Override
+  protected void load() {
     openRounds.clear();
     NavigableMap<Long, Summand> known = new TreeMap<>();
     references.forEach(summand -> known.put(summand.offset(), summand));
@@ -534,24 +656,38 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   /** Reads records again in the order of their offsets, each into {@link #values}. */
   private void reread(Cause cause, NavigableMap<Long, Summand> wanted, Consumer<Summand> action) {
     long start = System.nanoTime();
-    updates.read(
-        partition,
-        new TreeSet<>(wanted.keySet()),
-        (offset, value) -> {
-          UpdateShard shard = serdes.updates.deserialize("", value);
-          Summand summand = wanted.get(offset);
-          if (!ContentDigest.ofBytes(shard.getValues()).equals(summand.reference().getSha256())) {
-            throw new IllegalStateException(
-                "Offset "
-                    + offset
-                    + " of partition "
-                    + partition
-                    + " of the updates has another record than when it was checked.");
-          }
-          values.read(shard);
-          action.accept(summand);
-        });
+    for (Long from = wanted.firstKey(); from != null; ) {
+      long last = from;
+      while (wanted.floorKey(last + WORTH_A_SEEK) > last) {
+        last = wanted.floorKey(last + WORTH_A_SEEK);
+      }
+      Iterator<Summand> due = wanted.subMap(from, last + 1).values().iterator();
+      history
+          .read(Topic.UPDATES, partition, from, last + 1)
+          .filter(record -> wanted.containsKey(record.offset()))
+          .forEach(record -> action.accept(read(due.next(), record)));
+      if (due.hasNext()) {
+        throw gone(due.next());
+      }
+      from = wanted.higherKey(last);
+    }
     meters.reread(cause, wanted.size(), System.nanoTime() - start);
+  }
+
+  /** Reads a summand's record into {@link #values}. */
+  private Summand read(Summand summand, RawRecord record) {
+    UpdateShard shard = serdes.updates.deserialize("", record.value());
+    if (record.offset() != summand.offset()
+        || !ContentDigest.ofBytes(shard.getValues()).equals(summand.reference().getSha256())) {
+      throw gone(summand);
+    }
+    values.read(shard);
+    return summand;
+  }
+
+  private OutdatedStoreException gone(Summand summand) {
+    return new OutdatedStoreException(
+        LogRecord.position(Topic.UPDATES, partition, summand.offset()) + " is gone or has changed");
   }
 
   private long valuesOnHeap() {

@@ -38,10 +38,13 @@ public final class ShardChecks {
    * Updates are accepted for this many rounds after the last closed one: the open round, and one
    * more in case its close is slow.
    */
-  static final int ROUNDS_AHEAD = 2;
+  private static final int ROUNDS_AHEAD = 2;
 
   /** The "last closed round" of a run that has closed none. */
   static final int BEFORE_ALL_ROUNDS = -2;
+
+  /** The "last closed round" of a finished run. */
+  static final int AFTER_ALL_ROUNDS = Integer.MAX_VALUE;
 
   /** Initial pruning. A run without it starts with round 0, whose close may be slow, too. */
   private static final int FIRST_ROUND = -1;
@@ -180,10 +183,6 @@ public final class ShardChecks {
 
   /** Checks a closed round before it is aggregated. */
   static Optional<Fault> close(String runId, RoundClosed closed) {
-    Optional<Fault> name = Fault.ofName("Run id", runId);
-    if (name.isPresent()) {
-      return name;
-    }
     if (!ContentDigest.of(runId, closed).equals(closed.getDigest())) {
       return fault(RejectReason.DIGEST_MISMATCH, "The digest does not match the content.");
     }

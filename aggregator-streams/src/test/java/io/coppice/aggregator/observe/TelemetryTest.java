@@ -1,6 +1,7 @@
 package io.coppice.aggregator.observe;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MockClock;
@@ -65,6 +66,25 @@ class TelemetryTest {
   }
 
   @Test
+  void instanceIsStuckUntilTheRecordThatFailedIsProcessed() {
+    Runnable outage =
+        () -> {
+          throw new IllegalStateException();
+        };
+    for (int seconds : new int[] {1, 2, 4}) {
+      assertThatThrownBy(() -> telemetry.watch(() -> "agents-0@7", outage));
+      assertThat(telemetry.threadFailed("No registry.")).hasSeconds(seconds);
+      telemetry.watch(() -> "runs-0@1", () -> {});
+      assertThat(telemetry.faults())
+          .containsExactly("The aggregator retries agents-0@7: No registry.");
+    }
+
+    telemetry.watch(() -> "agents-0@7", () -> {});
+
+    assertThat(telemetry.faults()).isEmpty();
+  }
+
+  @Test
   void showsStateAndReplacedThreads() {
     AtomicBoolean running = new AtomicBoolean();
     telemetry.instance(running::get, 8);
@@ -72,7 +92,7 @@ class TelemetryTest {
     running.set(true);
     assertThat(gauge("coppice.aggregator.running")).isEqualTo(1);
     assertThat(gauge("coppice.aggregator.shard.partitions")).isEqualTo(8);
-    telemetry.threadReplaced();
+    telemetry.threadFailed("no broker");
     assertThat(figures.get("coppice.aggregator.threads.replaced").counter().count()).isEqualTo(1);
   }
 }

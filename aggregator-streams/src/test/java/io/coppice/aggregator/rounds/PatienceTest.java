@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MockTask;
 import io.coppice.aggregator.records.UnusableRecordException;
+import io.coppice.aggregator.task.TaskStore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.OutOfOrderException;
 import io.coppice.run.ledger.Participant;
@@ -27,6 +28,7 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
@@ -39,6 +41,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -192,7 +195,9 @@ class PatienceTest {
     Coalition begin() {
       ledger.clear();
       now = 0;
-      store = new RunStore(new MockTask(RunStore.NAME, new TaskId(0, 0), directory).store);
+      store =
+          new RunStore(
+              new TaskStore(new MockTask(RunStore.NAME, new TaskId(0, 0), directory).store));
       restart();
       coordinator.accept(now);
       send(() -> coordinator.takeMask(AggregatorDriver.mask(RUN, 0, 0, 8)));
@@ -200,7 +205,9 @@ class PatienceTest {
     }
 
     void restart() {
-      coordinator = new RunCoordinator(run, store, (entry, _) -> ledger.add(entry), 1);
+      coordinator =
+          new RunCoordinator(
+              run, store, (entry, _) -> ledger.add(entry), new Sizing(1, 1, Optional.empty()));
     }
 
     RunState state() {

@@ -4,9 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
+import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.MockTask;
 import io.coppice.aggregator.TestUpdate;
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigest;
@@ -69,6 +71,7 @@ class RoundCoordinatorTest {
   @TempDir Path directory;
   private final KeyPair keys = Signatures.newKeyPair();
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
+  private MemoryLog log;
   private MockTask task;
   private RoundCoordinator coordinator;
   private TrainingRun definition;
@@ -80,6 +83,7 @@ class RoundCoordinatorTest {
 
   @BeforeEach
   void openRoundZeroForOneAgent() {
+    log = new MemoryLog();
     task = new MockTask(RoundCoordinator.STORE, new TaskId(1, OWN), directory);
     restart();
     definition = AggregatorDriver.run(RUN);
@@ -113,7 +117,12 @@ class RoundCoordinatorTest {
     task.restart();
     coordinator =
         new RoundCoordinator(
-            serdes, "coppice.", PARTITIONS, new Telemetry(new SimpleMeterRegistry()));
+            new TaskSetup(
+                "coppice.",
+                serdes,
+                PARTITIONS,
+                () -> log,
+                new Telemetry(new SimpleMeterRegistry())));
     coordinator.init(task.context);
   }
 
@@ -215,20 +224,20 @@ class RoundCoordinatorTest {
 
   @Test
   void rejectsRecordsInTheWrongPartition() {
-    task.context.setRecordMetadata(
-        AggregatorDriver.name(Topic.RUNS), (OWN + 1) % RUN_PARTITIONS, 0);
-    coordinator.process(
-        new Record<>(
-            RUN.getBytes(UTF_8),
-            serdes.runs.serialize(AggregatorDriver.name(Topic.RUNS), AggregatorDriver.run(RUN)),
-            0));
+    String other =
+        IntStream.range(0, 100)
+            .mapToObj(i -> "run-" + i)
+            .filter(id -> LogKeys.runPartition(id, RUN_PARTITIONS) != OWN)
+            .findFirst()
+            .orElseThrow();
+    send(Topic.RUNS, serdes.runs, AggregatorDriver.run(other));
     assertThat(task.forwarded(RejectedRecord.class).getLast().getDetail())
-        .contains("belong in partition " + OWN);
+        .contains("belong in partition " + LogKeys.runPartition(other, RUN_PARTITIONS));
   }
 
   @Test
   void rejectsRecordsUnderTheWrongKey() {
-    task.context.setRecordMetadata(AggregatorDriver.name(Topic.RUNS), OWN, 0);
+    task.context.setRecordMetadata(AggregatorDriver.name(Topic.RUNS), OWN, 1);
     coordinator.process(
         new Record<>(
             "run-b".getBytes(UTF_8),
@@ -505,7 +514,7 @@ class RoundCoordinatorTest {
               assertThat(r.getOffset()).isEqualTo(10);
               assertThat(r.getReason()).isEqualTo(RejectReason.UNTRUSTED_KEY);
             });
-    try (var entries = task.store.prefixScan("joining/", Serdes.String().serializer())) {
+    try (var entries = task.store.prefixScan("early/", Serdes.String().serializer())) {
       assertThat(entries.hasNext()).isFalse();
     }
   }
@@ -595,11 +604,14 @@ class RoundCoordinatorTest {
   }
 
   private <T extends SpecificRecord> void send(Topic topic, RecordSerde<T> serde, T record) {
-    sendAt(0, 1000, topic, serde, record);
+    sendAt(log.offsets(topic, OWN).end(), 1000, topic, serde, record);
   }
 
   private <T extends SpecificRecord> void sendAt(
       long offset, long timestamp, Topic topic, RecordSerde<T> serde, T record) {
+    while (log.offsets(topic, OWN).end() <= offset) {
+      log.skipOffset(topic, OWN);
+    }
     task.context.setRecordMetadata(AggregatorDriver.name(topic), OWN, offset);
     String key =
         switch (record) {

@@ -2,14 +2,15 @@ package io.coppice.aggregator.shards;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.coppice.aggregator.AggregatorDriver;
+import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.MockTask;
-import io.coppice.aggregator.RecordedUpdates;
 import io.coppice.aggregator.TestUpdate;
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.task.RawRecord;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.run.LogTensors;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
@@ -28,6 +29,8 @@ import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.Unblinding;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateShard;
@@ -43,7 +46,6 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import org.apache.kafka.streams.processor.TaskId;
 import org.apache.kafka.streams.processor.api.Record;
-import org.apache.kafka.streams.state.KeyValueIterator;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -61,7 +63,7 @@ class ShardAggregatorTest {
   private final KeyPair keys = Signatures.newKeyPair();
   private List<Unblinding> unblindings = List.of();
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
-  private final RecordedUpdates updates = new RecordedUpdates();
+  private final MemoryLog updates = new MemoryLog();
   private MockTask task;
   private final SimpleMeterRegistry figures = new SimpleMeterRegistry();
   private final Telemetry telemetry = new Telemetry(figures);
@@ -77,8 +79,13 @@ class ShardAggregatorTest {
   /** Restarts the task. The heap is lost; the store and the log are not. */
   private void restart(long room) {
     task.restart();
-    aggregator = new ShardAggregator(serdes, "closes", PARTITIONS, () -> updates, room, telemetry);
+    aggregator =
+        new ShardAggregator(
+            new TaskSetup(
+                "", serdes, new Sizing(PARTITIONS, 1, Optional.empty()), () -> updates, telemetry),
+            room);
     aggregator.init(task.context);
+    task.context.scheduledPunctuators().getLast().getPunctuator().punctuate(0);
   }
 
   @Test
@@ -175,9 +182,7 @@ class ShardAggregatorTest {
           .isEmpty();
       assertThat(task.context.forwarded()).as("%s", bad).isNotEmpty();
     }
-    try (KeyValueIterator<String, byte[]> entries = task.store.all()) {
-      assertThat(entries.hasNext()).isFalse();
-    }
+    assertThat(task.content()).containsOnlyKeys("#origin", "#position");
   }
 
   @Test
@@ -231,21 +236,23 @@ class ShardAggregatorTest {
     close(0, round);
     List<AggregateShard> undisturbed = task.forwarded(AggregateShard.class);
     assertThat(undisturbed).extracting(AggregateShard::getShard).containsExactly(1, 4);
-    assertThat(updates.reread()).isZero();
+    assertThat(AggregatorDriver.reread(figures)).isZero();
 
     List<TestUpdate> next = round(1);
     for (TestUpdate update : next) {
       send(update);
       restart(ShardAggregator.DEFAULT_ROOM);
     }
-    int rebuilt = updates.reread();
+    int rebuilt = AggregatorDriver.reread(figures);
     assertThat(rebuilt).isEqualTo(2 + 4 + 6);
     assertThat(
             figures.get("coppice.shard.reread.records").tag("cause", "rebuild").counter().count())
         .isEqualTo(rebuilt);
     close(1, next);
     List<AggregateShard> disturbed = task.forwarded(AggregateShard.class);
-    assertThat(updates.reread()).as("the rebuilt sums are correct").isEqualTo(rebuilt);
+    assertThat(AggregatorDriver.reread(figures))
+        .as("the rebuilt sums are correct")
+        .isEqualTo(rebuilt);
     assertThat(disturbed)
         .extracting(AggregateShard::getValues)
         .isEqualTo(undisturbed.stream().map(AggregateShard::getValues).toList());
@@ -293,7 +300,7 @@ class ShardAggregatorTest {
     assertThat(task.forwarded(AggregateShard.class))
         .extracting(AggregateShard::getValues)
         .isEqualTo(withRoom);
-    assertThat(updates.reread()).isEqualTo(3);
+    assertThat(AggregatorDriver.reread(figures)).isEqualTo(3);
     assertThat(figures.get("coppice.shard.reread.records").tag("cause", "close").counter().count())
         .isEqualTo(3);
     assertThat(figures.get("coppice.shard.reread").tag("cause", "close").timer().count())
@@ -324,12 +331,18 @@ class ShardAggregatorTest {
   }
 
   @Test
-  void changedLogIsAnError() {
-    send(update("a", 0, 20, values(1)).shards.get(1));
-    updates.put(
-        0, serdes.updates.serialize("updates", update("a", 0, 20, values(2)).shards.get(1)));
-    assertThatThrownBy(() -> restart(ShardAggregator.DEFAULT_ROOM))
-        .hasMessageContaining("another record");
+  void changedLogIsReadAgain() {
+    send(update("a", 0, 20, values(1)));
+    TestUpdate other = update("a", 0, 20, values(2));
+    updates.recreate(Topic.UPDATES, PARTITION);
+    append(other.shards.get(1), LogKeys.shard(RUN, ShardKind.DELTA, 1));
+    append(other.shards.get(4), LogKeys.shard(RUN, ShardKind.DELTA, 4));
+
+    restart(ShardAggregator.DEFAULT_ROOM);
+
+    assertThat(task.forwarded(UpdateChecked.class))
+        .extracting(UpdateChecked::getSubmission)
+        .containsExactly(other.digest());
   }
 
   @Test
@@ -409,15 +422,12 @@ class ShardAggregatorTest {
   }
 
   @Test
-  void keepsOnlyTheNumberOfAClosedRound() {
+  void keepsNoReferencesOfAClosedRound() {
     List<TestUpdate> round = round(0);
     round.forEach(this::send);
     close(0, round);
-    List<String> keys = new ArrayList<>();
-    try (KeyValueIterator<String, byte[]> entries = task.store.all()) {
-      entries.forEachRemaining(e -> keys.add(e.key));
-    }
-    assertThat(keys).containsExactly("closed/" + RUN);
+    assertThat(task.content())
+        .containsOnlyKeys("#origin", "#position", "closed/" + RUN, "digests/" + RUN);
     restart(ShardAggregator.DEFAULT_ROOM);
     send(round.get(0).shards.get(1));
     assertThat(task.forwarded(UpdateChecked.class).getFirst().getFault())
@@ -490,10 +500,18 @@ class ShardAggregatorTest {
   }
 
   private void send(UpdateShard shard, String key) {
+    process(append(shard, key));
+  }
+
+  private RawRecord append(UpdateShard shard, String key) {
+    offset++;
     byte[] value = serdes.updates.serialize("updates", shard);
-    updates.put(offset, value);
-    task.context.setRecordMetadata("updates", PARTITION, offset++);
-    aggregator.process(new Record<>(key.getBytes(UTF_8), value, 0));
+    return updates.append(Topic.UPDATES, PARTITION, 0, key.getBytes(UTF_8), value, List.of());
+  }
+
+  private void process(RawRecord record) {
+    task.context.setRecordMetadata(record.topic().suffix(), PARTITION, record.offset());
+    aggregator.process(new Record<>(record.key(), record.value(), 0));
   }
 
   private void close(int round, List<TestUpdate> contributors) {
@@ -531,10 +549,8 @@ class ShardAggregatorTest {
             null);
     closed.setUnblindings(unblindings);
     closed.setDigest(ContentDigest.of(RUN, closed));
-    task.context.setRecordMetadata("closes", PARTITION, round);
-    aggregator.process(
-        new Record<>(
-            new byte[0], serdes.closes.serialize("closes", new LedgerEntry(RUN, closed)), 0));
+    byte[] value = serdes.closes.serialize("closes", new LedgerEntry(RUN, closed));
+    process(updates.append(Topic.CLOSES, PARTITION, 0, new byte[0], value, List.of()));
   }
 
   /** Values that cancel once they are multiplied by a weight, which must be a power of two. */

@@ -1,0 +1,137 @@
+package io.coppice.aggregator.task;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.aggregator.records.InputRecords;
+import io.coppice.aggregator.records.UnusableRecordException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.run.ledger.RunState;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.RunAccepted;
+import io.coppice.schemas.SchemaRegistry.RegistryException;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The state of runs according to their ledgers, from which a task rebuilds its store. */
+public final class Ledgers {
+
+  private static final Logger log = LoggerFactory.getLogger(Ledgers.class);
+
+  /** Gets every valid ledger entry, after the run's state has applied it. */
+  @FunctionalInterface
+  public interface Listener {
+
+    /**
+     * @param timestamp of the entry's record, in milliseconds since the epoch
+     */
+    void take(RunState run, LedgerEvent event, long timestamp);
+  }
+
+  private record Definition(TrainingRun run, long timestamp) {}
+
+  private final LogSerdes serdes;
+  private final Listener listener;
+  private final Map<ByteBuffer, Definition> definitions = new HashMap<>();
+  private final Map<String, RunState> runs = new TreeMap<>();
+  private final Set<String> unreadable = new TreeSet<>();
+  private boolean isNumbered;
+  private long latest;
+
+  public Ledgers(LogSerdes serdes, Listener listener) {
+    this.serdes = serdes;
+    this.listener = listener;
+  }
+
+  /** Adds the runs of one partition of the topics by run. */
+  public void read(History history, int partition) {
+    // The end comes first, so that the definitions of all these entries are found.
+    long end = history.offsets(Topic.ROUNDS, partition).stable();
+    if (end > 0) {
+      isNumbered = false;
+      history.readSince(Topic.RUNS, partition, 0).forEach(this::define);
+      history.read(Topic.ROUNDS, partition, 0, end).forEach(this::take);
+      definitions.clear();
+    }
+  }
+
+  /** The runs that the ledgers have accepted, by id. */
+  public Map<String, RunState> runs() {
+    return runs;
+  }
+
+  /** The runs whose ledgers this version cannot follow. Nothing may be written for them. */
+  public Set<String> unreadable() {
+    return unreadable;
+  }
+
+  /** The timestamp of the newest entry, or 0. Runs that are accepted later are newer. */
+  public long latest() {
+    return latest;
+  }
+
+  private void define(RawRecord record) {
+    try {
+      TrainingRun run = InputRecords.decode(serdes.runs, record.value());
+      if (run.getRunId().equals(key(record))) {
+        definitions.putIfAbsent(ContentDigest.of(run), new Definition(run, record.timestamp()));
+      }
+    } catch (UnusableRecordException _) {
+      // No ledger has accepted it.
+    }
+  }
+
+  private void take(RawRecord record) {
+    String runId = key(record);
+    boolean hasNumber = record.sequence().isPresent();
+    isNumbered |= hasNumber;
+    // A coordinator never skips the number, so somebody else wrote this. The audit will say so.
+    if ((isNumbered && !hasNumber) || unreadable.contains(runId)) {
+      return;
+    }
+    try {
+      LedgerEntry entry = InputRecords.decode(serdes.rounds, record.value());
+      RunState run = runs.containsKey(runId) ? runs.get(runId) : accepted(entry);
+      if (!run.run().id().equals(runId) || !entry.getRunId().equals(runId)) {
+        throw new IllegalArgumentException("The entry belongs to another run.");
+      }
+      run.apply(entry);
+      runs.put(runId, run);
+      latest = Math.max(latest, record.timestamp());
+      listener.take(run, LedgerEvent.of(entry), record.timestamp());
+    } catch (RegistryException e) {
+      throw e;
+    } catch (UnusableRecordException | RuntimeException e) {
+      if (hasNumber) {
+        log.error("Run {} cannot continue: {}: {}", runId, record.position(), e.getMessage());
+        runs.remove(runId);
+        unreadable.add(runId);
+      }
+    }
+  }
+
+  private RunState accepted(LedgerEntry entry) {
+    Definition definition =
+        entry.getEvent() instanceof RunAccepted accepted
+            ? definitions.get(accepted.getDefinitionDigest())
+            : null;
+    if (definition == null) {
+      throw new IllegalArgumentException("The log lacks the start of the run.");
+    }
+    return new RunState(RunDefinition.of(definition.run, definition.timestamp));
+  }
+
+  private static String key(RawRecord record) {
+    return record.key() == null ? "" : new String(record.key(), UTF_8);
+  }
+}

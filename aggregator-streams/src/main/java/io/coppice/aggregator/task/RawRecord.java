@@ -1,0 +1,50 @@
+package io.coppice.aggregator.task;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.coppice.run.log.LogRecord;
+import io.coppice.schemas.Topic;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.stream.StreamSupport;
+import org.apache.kafka.common.header.Header;
+
+/**
+ * A record of the log, not yet decoded.
+ *
+ * @param timestamp milliseconds since the epoch, set by the broker
+ * @param key null if it has none
+ * @param value null for a tombstone
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record RawRecord(
+    Topic topic,
+    int partition,
+    long offset,
+    long timestamp,
+    byte[] key,
+    byte[] value,
+    Iterable<Header> headers) {
+
+  /** The header in which a task numbers its ledger entries or aggregates, as decimal text. */
+  static final String SEQUENCE_HEADER = "sequence";
+
+  /** The number that a task gave this record; empty if somebody else wrote it. */
+  public OptionalLong sequence() {
+    String text = header(SEQUENCE_HEADER).orElse("");
+    return text.matches("\\d{1,18}") ? OptionalLong.of(Long.parseLong(text)) : OptionalLong.empty();
+  }
+
+  /** The text of the first header with this name. */
+  public Optional<String> header(String name) {
+    return StreamSupport.stream(headers.spliterator(), false)
+        .filter(header -> header.key().equals(name) && header.value() != null)
+        .map(header -> new String(header.value(), US_ASCII))
+        .findFirst();
+  }
+
+  /** The record's place, such as {@code updates-3@17}. */
+  public String position() {
+    return LogRecord.position(topic, partition, offset);
+  }
+}

@@ -1,0 +1,378 @@
+package io.coppice.aggregator.task;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.aggregator.records.InputRecords;
+import io.coppice.aggregator.records.StateCodec;
+import io.coppice.aggregator.records.UnusableRecordException;
+import io.coppice.aggregator.state.InputPosition;
+import io.coppice.aggregator.state.TaskPosition;
+import io.coppice.aggregator.task.History.Offsets;
+import io.coppice.run.Fault;
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RejectedRecord;
+import io.coppice.schemas.SchemaRegistry.RegistryException;
+import io.coppice.schemas.Topic;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.apache.avro.specific.SpecificRecord;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.streams.processor.Cancellable;
+import org.apache.kafka.streams.processor.PunctuationType;
+import org.apache.kafka.streams.processor.api.Processor;
+import org.apache.kafka.streams.processor.api.ProcessorContext;
+import org.apache.kafka.streams.processor.api.Record;
+import org.apache.kafka.streams.processor.api.RecordMetadata;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A processor that never harms the evidence. Each record takes effect once, wherever the consumer
+ * group's offsets are. No record stops it. If its store is lost or outdated, it rebuilds it.
+ */
+/*
+ * Exactly-once processing keeps offsets, store and output in step only while Kafka keeps all three.
+ * But offsets expire, operators reset them, and changelogs get deleted. So the log is the truth, the
+ * store is a cache of it, and the group's offsets are only a hint:
+ *
+ * - The store has the position in each input. Records before it are skipped.
+ * - The task numbers the evidence that it writes, in a header. If the log has a higher number than
+ *   the store, the store is outdated.
+ * - If the group's offsets or the topic's retention have passed an unprocessed record, Streams will
+ *   never deliver it. The store counts as outdated then, too.
+ *
+ * A rebuild may read for minutes, which no transaction survives. So init() rebuilds in memory, and
+ * the first record or punctuation publishes the result in one transaction.
+ */
+public abstract class TaskProcessor implements Processor<byte[], byte[], byte[], SpecificRecord> {
+
+  private static final Logger log = LoggerFactory.getLogger(TaskProcessor.class);
+
+  /** Written once and first, so a changelog that has lost its oldest records lacks this key. */
+  private static final String ORIGIN = "#origin";
+
+  private static final String POSITION = "#position";
+
+  /** After so many warnings about rejected records, only every thousandth gets one. */
+  private static final int ALL_WARNINGS = 20;
+
+  /** The handling of one record. */
+  @FunctionalInterface
+  protected interface Step {
+    void run() throws UnusableRecordException;
+  }
+
+  /** The store refers to records that the log does not have. */
+  protected static final class OutdatedStoreException extends RetriableException {
+    public OutdatedStoreException(String reason) {
+      super(reason);
+    }
+  }
+
+  private record Output(String sink, Record<byte[], SpecificRecord> record, boolean isEvidence) {}
+
+  protected final TaskSetup setup;
+  protected final LogSerdes serdes;
+  protected ProcessorContext<byte[], SpecificRecord> context;
+  protected int partition;
+  protected History history;
+  protected TaskStore store;
+
+  private final String storeName;
+  private final String rejectsSink;
+  private final Map<String, Topic> inputs = new HashMap<>();
+  private final List<Topic> evidence;
+  private final List<Output> outputs = new ArrayList<>();
+  private TaskPosition position;
+  private Cancellable publisher;
+  private long rejected;
+  private boolean hasSkipped;
+  private boolean isRebuilding;
+
+  /**
+   * @param evidence the topics in which only this task writes to its partition
+   */
+  protected TaskProcessor(
+      TaskSetup setup,
+      String storeName,
+      String rejectsSink,
+      List<Topic> inputs,
+      List<Topic> evidence) {
+    this.setup = setup;
+    this.serdes = setup.serdes();
+    this.storeName = storeName;
+    this.rejectsSink = rejectsSink;
+    this.evidence = evidence;
+    inputs.forEach(topic -> this.inputs.put(topic.name(setup.prefix()), topic));
+  }
+
+  /** Creates metrics and timers, before the first {@link #load}. */
+  protected abstract void open();
+
+  /** Replaces everything on the heap by what {@link #store} has. */
+  protected abstract void load();
+
+  /**
+   * Fills the empty store from the log, and sends what the lost state still owed. It must {@link
+   * #replay} every input.
+   *
+   * @return how many runs the log has
+   */
+  protected abstract int rebuild();
+
+  /** Handles a new record, inside {@link #attempt}. */
+  protected abstract void handle(RawRecord record);
+
+  @Override
+  public final void init(ProcessorContext<byte[], SpecificRecord> context) {
+    // After a failure, Streams may take the same processor again.
+    this.context = context;
+    this.partition = context.taskId().partition();
+    this.store = new TaskStore(context.getStateStore(storeName));
+    this.history = setup.histories().get();
+    outputs.clear();
+    isRebuilding = false;
+    open();
+    setup.telemetry().watch(() -> "the start of task " + context.taskId(), this::restore);
+  }
+
+  private void restore() {
+    history.checkSoleWriter();
+    long written = evidence.stream().mapToLong(this::lastSequence).max().orElseThrow();
+    try {
+      checkStore(written);
+      load();
+    } catch (OutdatedStoreException e) {
+      rebuildInMemory(written, e.getMessage());
+    } finally {
+      history.close();
+    }
+  }
+
+  /** Searches backwards. It waits for open transactions, which a predecessor may still commit. */
+  private long lastSequence(Topic topic) {
+    Offsets offsets = history.offsets(topic, partition);
+    for (long to = offsets.end(), length = 4; to > offsets.start(); to -= length, length *= 4) {
+      OptionalLong last =
+          history
+              .read(topic, partition, Math.max(offsets.start(), to - length), to)
+              .flatMapToLong(record -> record.sequence().stream())
+              .max();
+      if (last.isPresent()) {
+        return last.getAsLong();
+      }
+    }
+    return 0;
+  }
+
+  private void checkStore(long written) {
+    String origin =
+        Optional.ofNullable(store.get(ORIGIN)).map(b -> new String(b, UTF_8)).orElse("");
+    expect(!origin.isEmpty(), "its store is empty or incomplete");
+    expect(origin.startsWith(StateCodec.FORMAT), "another version of Coppice wrote its store");
+    position = StateCodec.decode(TaskPosition.getDecoder(), store.get(POSITION));
+    expect(position.getOrigin().equals(origin), "its store is a mix of two changelogs");
+    expect(written <= position.getSequence(), "the log is newer than its store");
+    history
+        .offsets(inputs.values(), partition)
+        .forEach(
+            (topic, offsets) -> {
+              long next = position(topic).getNext();
+              String name = topic.name(setup.prefix());
+              expect(position(topic).getTopicId().equals(offsets.topicId()), name + " is new");
+              expect(next <= offsets.end(), name + " is shorter than before");
+              // The offset after a record is usually the marker of its transaction.
+              expect(offsets.start() <= next + 1, "unread records of " + name + " have expired");
+              expect(
+                  history.read(topic, partition, next, offsets.committed()).findAny().isEmpty(),
+                  "the consumer group has skipped records of " + name);
+            });
+  }
+
+  private static void expect(boolean holds, String otherwise) {
+    if (!holds) {
+      throw new OutdatedStoreException(otherwise);
+    }
+  }
+
+  private void rebuildInMemory(long written, String reason) {
+    position = new TaskPosition(StateCodec.FORMAT + UUID.randomUUID(), written, new HashMap<>());
+    store.beginDraft();
+    store.put(ORIGIN, position.getOrigin().getBytes(UTF_8));
+    load();
+    isRebuilding = true;
+    int runs = rebuild();
+    isRebuilding = false;
+    store.keepChanges();
+    if (runs > 0) {
+      log.warn("Task {} rebuilt {} runs from the log, because {}.", context.taskId(), runs, reason);
+      setup.telemetry().rebuilt();
+    }
+    publisher =
+        context.schedule(Duration.ofMillis(1), PunctuationType.WALL_CLOCK_TIME, _ -> flush());
+  }
+
+  /**
+   * Reads an input for {@link #rebuild}. From now on, all its present records count as processed.
+   *
+   * @param since milliseconds since the epoch; the brokers' clocks may differ from it a little
+   */
+  protected final Stream<RawRecord> replay(Topic topic, long since) {
+    long from = Math.max(0, since - RunDefinition.CLOCK_SLACK_MILLIS);
+    Offsets offsets = history.offsets(topic, partition);
+    long first = Math.min(history.offsetAt(topic, partition, from), offsets.stable());
+    position.getInputs().put(topic.suffix(), new InputPosition(offsets.topicId(), first, from));
+    return readAhead(topic);
+  }
+
+  /** Reads the unprocessed records of an input. From now on, they count as processed. */
+  protected final Stream<RawRecord> readAhead(Topic topic) {
+    InputPosition read = position(topic);
+    long first = read.getNext();
+    read.setNext(Math.max(first, history.offsets(topic, partition).stable()));
+    return history
+        .read(topic, partition, first, read.getNext())
+        .peek(record -> read.setLatest(Math.max(read.getLatest(), record.timestamp())));
+  }
+
+  /** Whether the records come from {@link #replay}, so that most were handled before. */
+  protected final boolean isRebuilding() {
+    return isRebuilding;
+  }
+
+  private InputPosition position(Topic topic) {
+    return position.getInputs().get(topic.suffix());
+  }
+
+  @Override
+  public final void process(Record<byte[], byte[]> message) {
+    RecordMetadata origin = context.recordMetadata().orElseThrow();
+    RawRecord record =
+        new RawRecord(
+            inputs.get(origin.topic()),
+            partition,
+            origin.offset(),
+            message.timestamp(),
+            message.key(),
+            message.value(),
+            message.headers());
+    InputPosition read = position(record.topic());
+    // A later timestamp at an old offset is a new record: a broker has lost the end of the log.
+    if (record.offset() < read.getNext() && record.timestamp() <= read.getLatest()) {
+      if (!hasSkipped) {
+        log.info(
+            "Task {} skips what it has processed, from {}", context.taskId(), record.position());
+        hasSkipped = true;
+      }
+      return;
+    }
+    read.setNext(record.offset() + 1);
+    read.setLatest(Math.max(read.getLatest(), record.timestamp()));
+    setup
+        .telemetry()
+        .watch(
+            record::position,
+            () -> {
+              handle(record);
+              flush();
+            });
+  }
+
+  /**
+   * Runs a step, and rejects the record if it is invalid. If the step fails unexpectedly, none of
+   * its changes take effect, and the record is rejected, too.
+   *
+   * @return false if the step has failed unexpectedly
+   * @throws KafkaException if a disk or a broker fails, which is not the record's fault
+   * @throws RegistryException likewise
+   */
+  protected final boolean attempt(RawRecord record, Step step) {
+    store.keepChanges();
+    int sent = outputs.size();
+    try {
+      step.run();
+    } catch (UnusableRecordException e) {
+      reject(record, e.fault());
+    } catch (KafkaException | RegistryException | UncheckedIOException e) {
+      throw e;
+    } catch (RuntimeException e) {
+      log.error("{} caused an error in Coppice; please report it.", record.position(), e);
+      store.discardChanges();
+      outputs.subList(sent, outputs.size()).clear();
+      load();
+      reject(record, Fault.of(RejectReason.MALFORMED, "Its check failed with %s.", e));
+      return false;
+    }
+    return true;
+  }
+
+  private void reject(RawRecord record, Fault fault) {
+    // A rebuild holds its output in memory, so it leaves out the payloads.
+    RejectedRecord rejection =
+        InputRecords.rejected(
+            record.topic().name(setup.prefix()),
+            partition,
+            record.offset(),
+            fault,
+            isRebuilding ? null : record.value());
+    if (++rejected <= ALL_WARNINGS || rejected % 1000 == 0) {
+      log.warn("{} is rejected: {}: {}", record.position(), fault.reason(), rejection.getDetail());
+    }
+    setup.telemetry().recordRejected(record.topic(), fault.reason());
+    byte[] key = record.key();
+    if (key != null && key.length > InputRecords.MAX_KEY_BYTES) {
+      key = Arrays.copyOf(key, InputRecords.MAX_KEY_BYTES);
+    }
+    send(rejectsSink, new Record<>(key, rejection, record.timestamp()));
+  }
+
+  /** Sends a record with the next {@link #flush}. */
+  protected final void send(String sink, Record<byte[], SpecificRecord> record) {
+    outputs.add(new Output(sink, record, false));
+  }
+
+  /** Sends a ledger entry or an aggregate with the next {@link #flush}, and numbers it. */
+  protected final void sendEvidence(String sink, Record<byte[], SpecificRecord> record) {
+    outputs.add(new Output(sink, record, true));
+  }
+
+  /** Writes all changes and all output in the open transaction. */
+  protected final void flush() {
+    store.keepChanges();
+    if (store.isDraft()) {
+      store.publishDraft();
+      publisher.cancel();
+      context.commit();
+    }
+    for (Output output : outputs) {
+      if (output.isEvidence) {
+        position.setSequence(position.getSequence() + 1);
+        byte[] number = Long.toString(position.getSequence()).getBytes(UTF_8);
+        output.record.headers().add(RawRecord.SEQUENCE_HEADER, number);
+      }
+      context.forward(output.record, output.sink);
+    }
+    outputs.clear();
+    store.put(POSITION, StateCodec.encode(TaskPosition.getEncoder(), position));
+    store.keepChanges();
+  }
+
+  @Override
+  public void close() {
+    if (history != null) {
+      history.close();
+    }
+  }
+}
