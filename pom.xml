@@ -96,6 +96,7 @@
     <!-- Tests tagged "slow" run in the profile "faults" only. -->
     <tests.run/>
     <tests.leave-out>slow</tests.leave-out>
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <test.jvm.heap>3g</test.jvm.heap>
     <!-- Large pages save about a tenth of the CPU time; only Linux has them.
          Loading classes must not cause full collections. -->
@@ -623,7 +624,7 @@
           <excludedGroups>${tests.leave-out}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
           <!-- Brokers that tests kill complain a lot. Their output is in target/surefire-reports. -->
-          <redirectTestOutputToFile>true</redirectTestOutputToFile>
+          <redirectTestOutputToFile>${maven.test.redirectTestOutputToFile}</redirectTestOutputToFile>
           <environmentVariables>
             <!-- One thread per agent, because agents run in parallel (docs/architecture.md). -->
             <OMP_NUM_THREADS>1</OMP_NUM_THREADS>

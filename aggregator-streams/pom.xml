@@ -56,6 +56,11 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-audit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 
 /** The partners of private runs. Each has a key, vouches for agents and runs a keeper. */
 public final class Partners {
@@ -27,9 +28,11 @@ public final class Partners {
   private final SortedMap<String, KeyPair> keys = new TreeMap<>();
 
   public Partners(String... names) {
-    for (String name : names) {
-      keys.put(name, Signatures.newKeyPair());
-    }
+    this(_ -> Signatures.newKeyPair(), List.of(names));
+  }
+
+  public Partners(Function<String, KeyPair> keyOf, List<String> names) {
+    names.forEach(name -> keys.put(name, keyOf.apply(name)));
   }
 
   public List<String> names() {

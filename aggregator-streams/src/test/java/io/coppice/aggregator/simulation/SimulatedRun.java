@@ -1,0 +1,410 @@
+package io.coppice.aggregator.simulation;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.aggregator.AggregatorDriver;
+import io.coppice.learning.aggregation.IntegerSum;
+import io.coppice.learning.model.Mask;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Agent;
+import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.Place;
+import io.coppice.run.log.RecordCursor;
+import io.coppice.run.log.UpdateRecords;
+import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.ModelFold;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
+import io.coppice.run.privacy.FixedPoint;
+import io.coppice.run.privacy.RunKeys;
+import io.coppice.run.privacy.StartModel;
+import io.coppice.schemas.AgentJoined;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.Basis;
+import io.coppice.schemas.Blinding;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.SecureRandom;
+import java.security.spec.NamedParameterSpec;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Everybody around one run: its agents, its keepers and the pruning service. They follow the log
+ * with the real rules and the real fold, but their updates are random numbers.
+ */
+/*
+ * They help the aggregator no more than the real ones. An agent sends an update once, and again only
+ * after a rejection. So a run never ends if the aggregator forgets something.
+ *
+ * Keys and pads follow from the seed, so that a history can be replayed bit for bit.
+ */
+final class SimulatedRun {
+
+  /** They suffice for every quorum. */
+  static final List<String> HONEST = List.of("a", "b", "c", "d");
+
+  /** An agent that the run trusts, although it should not. */
+  static final String HOSTILE = "evil";
+
+  static final List<String> PARTNERS = List.of("east", "north", "south", "west");
+
+  private static final ByteBuffer NONE = ByteBuffer.allocate(0);
+  private static final int ENCAPSULATION_BYTES = 1120;
+  private static final Map<String, KeyPair> KEYS = new ConcurrentHashMap<>();
+
+  final RunDefinition run;
+  final RunState state;
+
+  private final SimulatedLog log;
+  private final Random random;
+  private final ModelFold fold;
+  private final Decider decider;
+  private final Map<Place, Long> positions = new HashMap<>();
+
+  /** The senders whose join has no answer yet. */
+  private final Set<String> joining = new HashSet<>();
+
+  /** The update that each sender waits for a verdict on. */
+  private final Map<String, ByteBuffer> sent = new HashMap<>();
+
+  private final Set<String> rejected = new HashSet<>();
+  private FoldedRound folded;
+  private boolean hasSentMask;
+
+  /** Writes the definition. */
+  SimulatedRun(SimulatedLog log, TrainingRun definition, Random random) {
+    this.log = log;
+    this.random = random;
+    this.run = RunDefinition.of(definition, log.now);
+    this.state = new RunState(run);
+    this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
+    this.decider = MaskPolicy.named(definition.getPruning().getPolicy()).begin(run);
+    log.write(Topic.RUNS, run.id(), definition);
+  }
+
+  /** An open or private run, with or without pruning, sampling, clipping and large rounds. */
+  static TrainingRun definition(String id, Random random) {
+    TrainingRun.Builder run = TrainingRun.newBuilder(AggregatorDriver.run(id));
+    run.setRounds(2 + random.nextInt(3)).setSpread(random.nextBoolean());
+    if (random.nextBoolean()) {
+      run.getPruning().setPolicy("prunefl");
+    }
+    if (random.nextInt(3) == 0) {
+      return makePrivate(run, random);
+    }
+    switch (random.nextInt(6)) {
+      case 0 -> run.getParticipation().setParticipants(2);
+      case 1 -> run.getParticipation().setExpectedAgents(50);
+      case 2 -> run.getTraining().setClip(true);
+      case 3 -> {
+        run.getPruning().setPolicy("prunefl");
+        run.setInitialPruning(AggregatorDriver.initialPruning());
+      }
+      default -> {}
+    }
+    return run.build();
+  }
+
+  private static TrainingRun makePrivate(TrainingRun.Builder builder, Random random) {
+    SortedMap<String, ByteBuffer> agents = new TreeMap<>();
+    Stream.concat(HONEST.stream(), Stream.of(HOSTILE)).forEach(id -> agents.put(id, publicKey(id)));
+    TrainingRun run =
+        new Partners(SimulatedRun::key, PARTNERS).makePrivate(builder, agents).build();
+    run.getParticipation().setExpectedAgents(HONEST.size());
+    if (random.nextBoolean()) {
+      Partners.withNoise(run, 8).getPrivacy().setPatienceMillis(2 * AggregatorDriver.DEADLINE);
+    }
+    run.getParticipation().setQuorum(run.getPrivacy().getQuorum());
+    return run;
+  }
+
+  static KeyPair key(String name) {
+    return key(name, NamedParameterSpec.ED25519);
+  }
+
+  private static KeyPair key(String name, NamedParameterSpec algorithm) {
+    return KEYS.computeIfAbsent(
+        name + algorithm.getName(),
+        seed -> {
+          try {
+            SecureRandom seeded = SecureRandom.getInstance("SHA1PRNG");
+            seeded.setSeed(seed.getBytes(UTF_8));
+            KeyPairGenerator generator = KeyPairGenerator.getInstance(algorithm.getName());
+            generator.initialize(algorithm, seeded);
+            return generator.generateKeyPair();
+          } catch (GeneralSecurityException e) {
+            throw new AssertionError(e);
+          }
+        });
+  }
+
+  static ByteBuffer publicKey(String name) {
+    return Signatures.encode(key(name).getPublic());
+  }
+
+  // Reading
+
+  /** Reads what is new in the log. */
+  void follow() {
+    read(Topic.ROUNDS, LedgerEntry.class, this::take);
+    read(Topic.SUBMISSIONS, UpdateSubmitted.class, fold::onSubmission);
+    read(Topic.AGGREGATES, AggregateShard.class, fold::onAggregate);
+    read(Topic.IMPORTANCE, AggregateShard.class, fold::onAggregate);
+  }
+
+  private <T> void read(Topic topic, Class<T> type, Consumer<T> action) {
+    for (int p = 0; p < log.partitions(topic); p++) {
+      Place place = new Place(topic, p);
+      RecordCursor records = log.readFrom(run, topic, p, positions.getOrDefault(place, 0L));
+      for (var next = records.next(); next.isPresent(); next = records.next()) {
+        if (type.isInstance(next.get().value())) {
+          action.accept(type.cast(next.get().value()));
+        }
+      }
+      positions.put(place, log.records.offsets(topic, p).end());
+    }
+  }
+
+  private void take(LedgerEntry entry) {
+    state.apply(entry);
+    switch (LedgerEvent.of(entry)) {
+      case LedgerEvent.Joined(var e) -> joining.remove(e.getAgentId());
+      case LedgerEvent.KeeperJoined(var e) -> joining.remove(e.getKeeper());
+      case LedgerEvent.Rejected(var e)
+          when e.getReason() != RejectReason.BAD_SIGNATURE
+              && e.getReason() != RejectReason.DUPLICATE -> {
+        if (sent.remove(e.getAgentId(), e.getSubmissionDigest())) {
+          rejected.add(e.getAgentId());
+        }
+      }
+      case LedgerEvent.Opened(var e) when RunDefinition.isProposal(e.getRound()) -> sent.clear();
+      case LedgerEvent.Closed(var closed) -> {
+        sent.clear();
+        fold.onClosed(closed);
+      }
+      default -> {}
+    }
+  }
+
+  // Writing
+
+  /** Publishes a mask, if one is due. */
+  void prune() {
+    if (!hasSentMask) {
+      hasSentMask = true;
+      fold.onMask(publish(mask(run.firstRound(), MaskOrigin.INITIAL, Mask.full(run.layout()))));
+      fold.restore(run.firstRound(), 0, run.initialParameters());
+    } else if (folded != null && fold.maskVersion() < run.maskVersionIn(fold.nextRound())) {
+      fold.onMask(publish(nextMask()));
+    }
+  }
+
+  private MaskPublished nextMask() {
+    if (RunDefinition.isProposal(folded.round())) {
+      return mask(0, MaskOrigin.INITIAL_PRUNING, folded.proposed());
+    }
+    PruningDecision decision = decider.decide(folded.outcome(run, run.cost()));
+    MaskPublished mask = mask(fold.nextRound(), MaskOrigin.RECONFIGURATION, decision.mask());
+    mask.setDecision(decision.changesSince(fold.mask()));
+    mask.setFigures(decision.toLog());
+    return mask;
+  }
+
+  private MaskPublished mask(int round, MaskOrigin origin, Mask mask) {
+    return MaskPublished.newBuilder()
+        .setRunId(run.id())
+        .setVersion(run.maskVersionIn(round))
+        .setEffectiveRound(round)
+        .setOrigin(origin)
+        .setLayers(LogTensors.toLog(mask))
+        .setActiveParameters(mask.activeParameters())
+        .setDensity(mask.density())
+        .setDigest(NONE)
+        .build();
+  }
+
+  private MaskPublished publish(MaskPublished mask) {
+    mask.setDigest(ContentDigest.of(mask));
+    log.write(Topic.MASKS, run.id(), mask);
+    return mask;
+  }
+
+  void command(RunAction action, String agentId) {
+    log.write(
+        Topic.COMMANDS, run.id(), new RunCommand(run.id(), action, "", "", Instant.EPOCH, agentId));
+  }
+
+  /** Lets an honest agent or a keeper join or answer, if that is due. */
+  void act(String id) {
+    if (state.isOver()) {
+      return;
+    }
+    Agent agent = state.agents().get(id);
+    boolean isAbsent =
+        PARTNERS.contains(id)
+            ? run.isPrivate() && !state.presentKeepers().contains(id)
+            : agent == null || agent.getMissing();
+    // Joins are not signed, so a stranger may have lowered the weight that the agent declared.
+    if (isAbsent ? !joining.contains(id) : rejected.remove(id) && agent != null) {
+      joining.add(id);
+      log.write(Topic.AGENTS, LogKeys.agent(run.id(), id), joined(id));
+    } else if (state.participants().containsKey(id) && !sent.containsKey(id)) {
+      update(id, _ -> {})
+          .ifPresent(
+              update -> {
+                sent.put(id, ContentDigest.of(update.submission()));
+                log.write(update);
+              });
+    }
+  }
+
+  AgentJoined joined(String id) {
+    AgentJoined joined =
+        new AgentJoined(
+            run.id(),
+            id,
+            Instant.EPOCH,
+            100,
+            (long) run.samplesPerRound(),
+            null,
+            publicKey(id),
+            null);
+    if (PARTNERS.contains(id)) {
+      RunKeys keys =
+          new RunKeys(key(id, NamedParameterSpec.X25519), key(id, NamedParameterSpec.ML_KEM_768));
+      joined.setKeeperKeys(keys.publish(run, id, key(id).getPrivate()));
+    }
+    return joined;
+  }
+
+  /**
+   * An update for the next round to close, whether it was asked for or not.
+   *
+   * @param change applied before the submission is signed
+   * @return empty while the sender lacks the round's model
+   */
+  Optional<UpdateRecords> update(String id, Consumer<UpdateSubmitted> change) {
+    int round = state.lastClosedRound() + 1;
+    if (!fold.hasModel()
+        || fold.nextRound() != round
+        || fold.maskVersion() != run.maskVersionIn(round)) {
+      return Optional.empty();
+    }
+    MaskPublished mask = fold.mask(fold.maskVersion());
+    UpdateSubmitted statement =
+        UpdateRecords.statement(run, round, id)
+            .setMaskVersion(mask.getVersion())
+            .setWeight(1)
+            .setTrainLoss(random.nextDouble())
+            .build();
+    boolean isKeeper = run.keepers().contains(id);
+    if (isKeeper) {
+      state.named().ifPresent(named -> statement.setUnblinds(ContentDigest.of(run.id(), named)));
+    } else {
+      complete(statement, mask);
+    }
+    change.accept(statement);
+    return Optional.of(
+        UpdateRecords.of(
+            run,
+            run.shape(round, mask),
+            statement,
+            (kind, shard, _, count) ->
+                isKeeper ? unblinding(id, kind, shard, count) : values(id, kind, shard, count),
+            Optional.of(key(id).getPrivate())));
+  }
+
+  private void complete(UpdateSubmitted statement, MaskPublished mask) {
+    statement.setWeight(run.isPrivate() ? run.samplesPerRound() : 1 + random.nextInt(20));
+    ByteBuffer deltas = folded == null ? NONE : folded.deltas();
+    statement.setBasis(
+        new Basis(
+            run.digestBytes(),
+            state.progress().getLastDigest(),
+            mask.getDigest(),
+            deltas,
+            run.firstRound(),
+            NONE));
+    if (run.isPrivate()) {
+      statement.setBlinding(
+          new Blinding(
+              StartModel.digest(mask, fold.parameters()),
+              Collections.nCopies(PARTNERS.size(), ByteBuffer.allocate(ENCAPSULATION_BYTES))));
+    }
+    if (RunDefinition.isProposal(statement.getRound())) {
+      statement.setProposedMask(List.of(AggregatorDriver.layer(4 + random.nextInt(4))));
+    }
+  }
+
+  private ByteBuffer values(String agentId, ShardKind kind, int shard, int count) {
+    float[] values = new float[count];
+    for (int i = 0; i < count; i++) {
+      values[i] = 0.01f * (kind == ShardKind.DELTA ? random.nextFloat(-1, 1) : random.nextFloat());
+    }
+    if (!run.isPrivate()) {
+      return LogTensors.encoding(run.encoding(kind)).encode(values, 0, count);
+    }
+    FixedPoint numbers = FixedPoint.of(run, fold.nextRound(), kind);
+    IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
+    sum.add(numbers.encode(run, values, 0, count, random.nextLong()));
+    state.roundKeepers().forEach(keeper -> sum.add(pad(agentId, keeper, kind, shard, count)));
+    return sum.toBytes();
+  }
+
+  private ByteBuffer unblinding(String keeper, ShardKind kind, int shard, int count) {
+    IntegerSum sum = new IntegerSum(count, bytesPerValue(kind));
+    state.named().map(ContributorsNamed::getContributors).orElse(List.of()).stream()
+        .map(contributor -> pad(contributor.getAgentId(), keeper, kind, shard, count))
+        .forEach(sum::subtract);
+    return sum.toBytes();
+  }
+
+  private ByteBuffer pad(String agentId, String keeper, ShardKind kind, int shard, int count) {
+    byte[] pad = new byte[count * bytesPerValue(kind)];
+    new Random(List.of(agentId, keeper, kind.name(), shard).hashCode()).nextBytes(pad);
+    return ByteBuffer.wrap(pad);
+  }
+
+  private int bytesPerValue(ShardKind kind) {
+    return FixedPoint.of(run, fold.nextRound(), kind).bytesPerValue();
+  }
+
+  boolean isFinished() {
+    return state.phase() == Phase.FINISHED;
+  }
+}

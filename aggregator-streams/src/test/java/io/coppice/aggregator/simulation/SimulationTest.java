@@ -1,0 +1,82 @@
+package io.coppice.aggregator.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.audit.Verification;
+import io.coppice.schemas.Topic;
+import io.coppice.testing.Fuzzing;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Searches for histories that stop the aggregator, stall a run or harm its evidence. */
+class SimulationTest {
+
+  private static final int QUICK_HISTORIES = 30;
+  private static final int HISTORIES = Integer.getInteger("coppice.histories", 400 * Fuzzing.SCALE);
+
+  /** Replays this history alone. */
+  private static final Long REPLAYED = Long.getLong("coppice.history");
+
+  @Test
+  void someHistories() {
+    if (REPLAYED == null) {
+      play(0, QUICK_HISTORIES);
+    } else {
+      play(REPLAYED, 1);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void manyHistories() {
+    List<Verification> audits = play(Fuzzing.SEED * 1_000_000, HISTORIES);
+
+    // The faults must not keep the runs from doing anything.
+    assertThat(audits)
+        .filteredOn(audit -> audit.earlyEnd().isEmpty())
+        .hasSizeGreaterThan(audits.size() * 3 / 4);
+    assertThat(audits).anyMatch(audit -> audit.masks() > 0 && audit.rejected() > 0);
+    assertThat(audits).anyMatch(audit -> audit.outages().isPresent());
+  }
+
+  @Test
+  void theSameSeedGivesTheSameSeals() {
+    assertThat(play(100, 5))
+        .extracting(Verification::head)
+        .isEqualTo(play(100, 5).stream().map(Verification::head).toList());
+  }
+
+  private static List<Verification> play(long firstSeed, int histories) {
+    List<Verification> audits = new ArrayList<>();
+    for (long seed = firstSeed; seed < firstSeed + histories; seed++) {
+      Simulation history = new Simulation(seed);
+      try {
+        audits.addAll(history.play());
+      } catch (AssertionError | RuntimeException | InterruptedException e) {
+        print(history);
+        throw new AssertionError(
+            """
+            History %d failed: %s
+            Replay it, with its faults and its ledger on the screen:
+              ./mvnw -pl aggregator-streams -am test -Dtest=SimulationTest#someHistories \
+            -Dcoppice.history=%1$d -Dmaven.test.redirectTestOutputToFile=false"""
+                .formatted(seed, e.getMessage()),
+            e);
+      }
+    }
+    return audits;
+  }
+
+  private static void print(Simulation history) {
+    List<String> lines = new ArrayList<>(history.trace);
+    for (Topic topic : List.of(Topic.ROUNDS, Topic.SUBMISSIONS, Topic.REJECTS)) {
+      history.log.all(topic).forEach(record -> lines.add(history.log.describe(record)));
+    }
+    lines.stream()
+        .sorted(Comparator.comparing(line -> Long.valueOf(line.split(" ", 2)[0])))
+        .forEach(System.out::println);
+  }
+}
