@@ -65,8 +65,14 @@ final class HostCommand extends Subcommand {
             Shell.coppice());
       }
       out.println("Ctrl-C ends it. The same command resumes where it stopped.");
+      Optional<String> shown = Optional.empty();
       while (!stop.await(Duration.ofSeconds(1))) {
         host.services().checkAggregator();
+        Optional<String> fault = host.services().aggregatorFault();
+        if (fault.isPresent() && !fault.equals(shown)) {
+          out.println(Diagnostic.warning("aggregator-stuck", "%s", fault.get()));
+        }
+        shown = fault;
         for (Host.Rollback rollback : host.newRollbacks()) {
           out.println(
               Diagnostic.warning(

@@ -102,6 +102,11 @@ public final class HostServices implements AutoCloseable {
     }
   }
 
+  /** Why the aggregator is stuck, in one sentence; empty while it works. */
+  public Optional<String> aggregatorFault() {
+    return aggregator.health().faults().stream().findFirst();
+  }
+
   /** Why the embedded broker's log cannot grow, in one sentence; empty if it can. */
   public Optional<String> diskFault() {
     return cluster.flatMap(EmbeddedCluster::diskFault);
