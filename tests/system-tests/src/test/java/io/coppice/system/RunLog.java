@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.schemas.RejectedRecord;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogPosition;
@@ -131,6 +132,10 @@ final class RunLog implements AutoCloseable {
 
   List<AgentJoined> joins() {
     return values(Topic.AGENTS, AgentJoined.class);
+  }
+
+  List<RejectedRecord> rejects() {
+    return values(Topic.REJECTS, RejectedRecord.class);
   }
 
   List<UpdateShard> updates() {
