@@ -274,7 +274,8 @@ public record RunDefinition(
 
   /** The key that the definition names for an agent, if it does. */
   public Optional<ByteBuffer> trustedKey(String agentId) {
-    return definition.getTrustedKeys().stream()
+    return Optional.ofNullable(definition.getTrustedKeys()).stream()
+        .flatMap(List::stream)
         .filter(trusted -> trusted.getAgentId().equals(agentId))
         .map(TrustedKey::getPublicKey)
         .findFirst();
