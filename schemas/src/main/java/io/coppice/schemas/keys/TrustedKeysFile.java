@@ -104,7 +104,7 @@ public final class TrustedKeysFile {
           vouched ? words[2] : "",
           ByteBuffer.wrap(vouched ? Base64.getDecoder().decode(words[3]) : new byte[0]),
           vouched ? Math.toIntExact(LocalDate.parse(words[4]).toEpochDay()) : 0);
-    } catch (DateTimeParseException e) {
+    } catch (DateTimeParseException | ArithmeticException e) {
       throw new KeyFileException(
           e,
           where + "The last day of a voucher must look like 2027-12-31, not '" + words[4] + "'.");
