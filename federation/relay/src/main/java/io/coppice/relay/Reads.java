@@ -163,7 +163,7 @@ final class Reads implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IllegalStateException("The relay is stopping.", e);
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       // A reader that has failed may be in any state.
       lent.ifPresent(RecordSource::close);
       readers.add(Optional.empty());
