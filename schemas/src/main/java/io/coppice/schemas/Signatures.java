@@ -29,6 +29,9 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519;
  */
 public final class Signatures {
 
+  /** The length of a signature. */
+  public static final int BYTES = Ed25519.SIGNATURE_SIZE;
+
   /** What is wrong with bytes that {@link #isKey} refuses. */
   public static final String NOT_A_KEY =
       "The public key is not an Ed25519 key as X.509 SubjectPublicKeyInfo in DER.";

@@ -1,46 +1,65 @@
 package io.coppice.relay;
 
+import io.coppice.common.PlainText;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.relay.WriteQuotas.Writer;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.Place;
+import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Wire.Written;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruningProgress;
+import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.SignatureCopy;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * What a partner may write: records of its own agents and its keeper, where readers expect them.
- * The aggregator checks everything else, as for agents next to the brokers.
+ * Keys and signatures must be well-formed, because only the relay can name the sender of a record
+ * without them. The aggregator checks everything else, as for agents next to the brokers.
  */
 final class WriteChecks {
 
   static final Set<Topic> TOPICS =
       EnumSet.of(Topic.AGENTS, Topic.UPDATES, Topic.SUBMISSIONS, Topic.METRICS);
 
+  private static final Logger LOG = LoggerFactory.getLogger(WriteChecks.class);
+
+  /** Between two refusals of a partner in the log. */
+  private static final long QUIET_NANOS = Duration.ofMinutes(1).toNanos();
+
   /** The brokers' limit counts the key and headers, too. */
-  private static final int LARGEST_RECORD_BYTES = Topic.MAX_RECORD_BYTES - 4096;
+  private static final int OVERHEAD_BYTES = 4096;
+
+  /** What a submission takes to name a shard, at most. */
+  private static final long SHARD_DIGEST_BYTES = 48;
 
   /** What a transaction has besides the values of an update. */
   private static final long ENVELOPES_BYTES = 4 << 20;
@@ -54,10 +73,11 @@ final class WriteChecks {
    * @param key that it must have
    * @param shard -1 in a topic by run
    */
-  private record Sender(String run, String agent, String key, int shard, boolean isSigned) {}
+  private record Sender(String run, String agent, String key, int shard) {}
 
   private final EventLog log;
   private final ToIntFunction<Topic> partitions;
+  private final Map<String, Long> loggedAt = new ConcurrentHashMap<>();
   private volatile Map<String, RunDefinition> runs = Map.of();
   private long refreshed = System.nanoTime() - REFRESH_NANOS;
 
@@ -77,12 +97,29 @@ final class WriteChecks {
       throw Refusal.of(422, "A transaction needs a record.");
     }
     Map<Writer, Long> bytes = new HashMap<>();
-    for (Written record : records) {
-      bytes.merge(
-          check(partner, record), record.value().length + WriteQuotas.RECORD_BYTES, Long::sum);
+    try {
+      for (Written record : records) {
+        bytes.merge(
+            check(partner, record), record.value().length + WriteQuotas.RECORD_BYTES, Long::sum);
+      }
+    } catch (Refusal refusal) {
+      if (refusal.status() < 500) {
+        tellOperator(partner, refusal);
+      }
+      throw refusal;
     }
     // The operator's evaluator may have to catch up with all rounds of a finished run.
     return partner.name().equals(Partners.EVALUATOR) ? Map.of() : bytes;
+  }
+
+  private void tellOperator(Partner partner, Refusal refusal) {
+    long now = System.nanoTime();
+    if (now - loggedAt.getOrDefault(partner.name(), now - QUIET_NANOS) >= QUIET_NANOS) {
+      loggedAt.put(partner.name(), now);
+      // The reason may quote the record.
+      String reason = PlainText.line("%.200s".formatted(refusal.getMessage()));
+      LOG.warn("a record of partner {} was refused: {}", partner.name(), reason);
+    }
   }
 
   private Writer check(Partner partner, Written record) {
@@ -90,11 +127,13 @@ final class WriteChecks {
     if (!TOPICS.contains(topic)) {
       throw Refusal.of(422, "Partners do not write topic %s.", topic.suffix());
     }
-    if (record.value().length > LARGEST_RECORD_BYTES) {
-      throw Refusal.of(413, "A record must have at most %d bytes.", LARGEST_RECORD_BYTES);
-    }
-    Sender sender = sender(record);
+    SpecificRecord value = decode(record);
+    Sender sender = sender(value);
     RunDefinition run = run(sender.run());
+    if (record.value().length > largestRecord(run)) {
+      throw Refusal.of(
+          413, "A record of run %s must have at most %d bytes.", run.id(), largestRecord(run));
+    }
     if (!isAgentOf(partner, sender.agent(), run)) {
       throw Refusal.of(
           422,
@@ -111,45 +150,84 @@ final class WriteChecks {
     if (!record.key().equals(sender.key()) || !record.place().equals(new Place(topic, partition))) {
       throw Refusal.of(422, "A record for %s has the wrong key or partition.", record.place());
     }
-    if (!sender.isSigned()) {
-      throw Refusal.of(422, "A record for %s is not signed.", record.place());
-    }
+    checkKeys(value);
     return Writer.of(run, sender.agent());
   }
 
-  private Sender sender(Written record) {
+  /**
+   * The brokers may take no more than the run needs. A larger record would fail the transaction
+   * that all partners share.
+   */
+  private static long largestRecord(RunDefinition run) {
+    long digests = 2 * SHARD_DIGEST_BYTES * run.shards().count(run.mostValues());
+    return Math.clamp(run.largestRecord() + digests, Topic.MIN_RECORD_BYTES, Topic.MAX_RECORD_BYTES)
+        - OVERHEAD_BYTES;
+  }
+
+  private static void checkKeys(SpecificRecord value) {
+    switch (value) {
+      case AgentJoined joined -> {
+        checkKey(joined.getPublicKey());
+        if (joined.getKeeperKeys() instanceof KeeperKeys keys) {
+          checkLength("A signature", keys.getSignature(), Signatures.BYTES);
+          if (!RunKeys.isUsable(keys)) {
+            throw Refusal.of(422, "A keeper needs a valid X25519 key and a valid ML-KEM-768 key.");
+          }
+        }
+      }
+      case UpdateSubmitted submitted ->
+          checkLength("A signature", submitted.getSignature(), Signatures.BYTES);
+      case UpdateShard shard -> {
+        checkLength("A submission's digest", shard.getSubmission(), ContentDigest.BYTES);
+        if (shard.getSigned() instanceof SignatureCopy copy) {
+          checkKey(copy.getPublicKey());
+          checkLength("A signature", copy.getSignature(), Signatures.BYTES);
+        }
+      }
+      default -> {}
+    }
+  }
+
+  private static void checkKey(ByteBuffer key) {
+    if (!Signatures.isKey(key)) {
+      throw Refusal.of(422, Signatures.NOT_A_KEY);
+    }
+  }
+
+  private static void checkLength(String what, ByteBuffer bytes, int length) {
+    if (bytes.remaining() != length) {
+      throw Refusal.of(422, "%s must have %d bytes, not %d.", what, length, bytes.remaining());
+    }
+  }
+
+  private SpecificRecord decode(Written record) {
     Topic topic = record.place().topic();
-    SpecificRecord value;
     try {
-      value = log.serdes().of(topic).deserialize(topic.suffix(), record.value());
+      return log.serdes().of(topic).deserialize(topic.suffix(), record.value());
     } catch (SerializationException e) {
       throw Refusal.of(422, "A record for %s is %s.", record.place(), e.getMessage());
     }
+  }
+
+  private Sender sender(SpecificRecord value) {
     return switch (value) {
       case AgentJoined joined ->
           new Sender(
               joined.getRunId(),
               joined.getAgentId(),
               LogKeys.agent(joined.getRunId(), joined.getAgentId()),
-              -1,
-              joined.getPublicKey().hasRemaining());
+              -1);
       case UpdateSubmitted submitted ->
-          new Sender(
-              submitted.getRunId(),
-              submitted.getAgentId(),
-              submitted.getRunId(),
-              -1,
-              submitted.getSignature().hasRemaining());
+          new Sender(submitted.getRunId(), submitted.getAgentId(), submitted.getRunId(), -1);
       case UpdateShard shard ->
           new Sender(
               shard.getRunId(),
               shard.getAgentId(),
               LogKeys.shard(shard.getRunId(), shard.getKind(), shard.getShard()),
-              Math.max(0, shard.getShard()),
-              true);
+              Math.max(0, shard.getShard()));
       case MetricEntry metric ->
-          new Sender(metric.getRunId(), observer(metric), metric.getRunId(), -1, true);
-      default -> throw new IllegalStateException("not for partners: " + topic);
+          new Sender(metric.getRunId(), observer(metric), metric.getRunId(), -1);
+      default -> throw new IllegalStateException("not for partners: " + value.getClass());
     };
   }
 

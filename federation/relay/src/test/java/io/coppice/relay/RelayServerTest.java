@@ -32,6 +32,7 @@ import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MetricEntry;
@@ -45,6 +46,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.KeyFile;
+import io.coppice.schemas.keys.PublicKeys;
 import io.coppice.service.ClusterOptions;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
@@ -448,6 +450,10 @@ class RelayServerTest {
         request("POST /v1/login", "EVIL=%", "Content-Type: multipart/form-data"),
         "400 A login needs");
     answers.put(request("POST /v1/partners", "EVIL EVIL\nEVIL"), "422 This is not the line");
+    String key = PublicKeys.base64(Signatures.newKeyPair().getPublic());
+    answers.put(
+        request("POST /v1/partners", "a " + key + " a AAAA +999999999-01-01"),
+        "422 This is not the line");
     answers.put(
         request("GET /v1/log", "", "Upgrade: websocket", "Connection: upgrade", "Accept: ;EVIL"),
         "403 Log in first.");
@@ -526,12 +532,64 @@ class RelayServerTest {
     }
     assertThat(lines.list)
         .filteredOn(line -> line.getLoggerName().startsWith("io."))
+        .filteredOn(line -> !line.getFormattedMessage().startsWith("a record of partner odd"))
         .singleElement()
         .matches(line -> line.getThrowableProxy() == null)
         .extracting(ILoggingEvent::getFormattedMessage)
         .asString()
         .startsWith("a request failed with java.lang.IllegalArgumentException")
         .doesNotContain("EVIL");
+  }
+
+  /** The twelve bytes once stopped the host, also after a restart. */
+  @Test
+  void malformedKeysStayOutOfTheLogAndTheOperatorLearnsTheirSender() throws Exception {
+    String login = login(join("saboteur"));
+    ByteBuffer twelve = ByteBuffer.wrap(HexFormat.of().parseHex("300a300506032b6570030100"));
+    ByteBuffer key = Signatures.encode(Signatures.newKeyPair().getPublic());
+    KeeperKeys keeper = new KeeperKeys(twelve, twelve, ByteBuffer.allocate(Signatures.BYTES));
+    ListAppender<ILoggingEvent> lines = new ListAppender<>();
+    Logger logger = (Logger) LoggerFactory.getLogger(WriteChecks.class);
+    lines.start();
+    logger.addAppender(lines);
+    try {
+      assertThat(commit(login, joined("saboteur", twelve, null)))
+          .isEqualTo("422 " + Signatures.NOT_A_KEY);
+      assertThat(commit(login, joined("saboteur", ByteBuffer.allocate(500_000), null)))
+          .isEqualTo("422 " + Signatures.NOT_A_KEY);
+      assertThat(commit(login, joined("saboteur", key, keeper))).startsWith("422 A keeper needs");
+    } finally {
+      logger.detachAppender(lines);
+    }
+
+    assertThat(lines.list)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .containsExactly("a record of partner saboteur was refused: " + Signatures.NOT_A_KEY);
+    awaitCommits();
+    List<String> keys = new ArrayList<>();
+    kafka.read(run, Topic.AGENTS, run.since(), entry -> keys.add(entry.key()));
+    assertThat(keys).doesNotContain(LogKeys.agent(run.id(), "saboteur"));
+  }
+
+  private static Written joined(String agent, ByteBuffer key, KeeperKeys keeper) {
+    AgentJoined joined = new AgentJoined(run.id(), agent, Instant.EPOCH, 1, 1L, null, key, keeper);
+    return new Written(
+        new Place(Topic.AGENTS, 0),
+        LogKeys.agent(run.id(), agent),
+        kafka.serdes().agents.serialize(kafka.cluster().name(Topic.AGENTS), joined));
+  }
+
+  /** Brokers that take only 1 MiB would fail the transaction that it shares with others. */
+  @Test
+  void recordThatIsTooLargeForItsRunIsRefused() throws Exception {
+    EventLog log = EventLog.of(join("bulky").cluster());
+    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
+      writer.begin();
+      writer.sendMetric(
+          log.serdes(), new AgentPresent("bulky", "x".repeat(Topic.MIN_RECORD_BYTES)));
+      assertThatThrownBy(writer::commit)
+          .hasMessage("A record of run open-run must have at most 1044480 bytes.");
+    }
   }
 
   @ParameterizedTest
@@ -699,7 +757,7 @@ class RelayServerTest {
               .setJoinedAt(Instant.ofEpochMilli(time))
               .setSampleCount(1)
               .setMaxWeight(1)
-              .setPublicKey(ByteBuffer.allocate(1))
+              .setPublicKey(Signatures.encode(Signatures.newKeyPair().getPublic()))
               .build();
       byte[] body =
           Commits.body(

@@ -43,7 +43,7 @@ public record RunKeys(KeyPair x25519, KeyPair mlKem) {
   }
 
   /** Some well-formed keys fail only when they are used. No agent could then blind its update. */
-  private static boolean isUsable(KeeperKeys keys) {
+  public static boolean isUsable(KeeperKeys keys) {
     try {
       HybridKem.encapsulate(keys);
       return true;
