@@ -51,6 +51,7 @@
     <module>cli/experiments</module>
     <module>tests/benchmarks</module>
     <module>cli/console</module>
+    <module>tests/fuzz</module>
     <module>tests/system-tests</module>
   </modules>
 
@@ -75,6 +76,7 @@
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>1.35.0</google-java-format.version>
     <jackson.version>2.21.9</jackson.version>
+    <jazzer.version>0.30.0</jazzer.version>
     <jline.version>3.30.14</jline.version>
     <jmh.version>1.37</jmh.version>
     <jqwik.version>1.9.3</jqwik.version>
