@@ -316,7 +316,7 @@ final class GraphReader {
     attributes.require("transA", 0, 0, "Samples must be the rows of the input.");
     Tensor weight = constant(node, 1);
     boolean outputsFirst = attributes.integer("transB", 0) != 0;
-    Value product = linear(node, outputsFirst ? weight : transposed(weight));
+    Value product = linear(node, outputsFirst ? matrix(weight) : transposed(weight));
     return has(node, 2) ? biased(product, constant(node, 2)) : product;
   }
 
@@ -325,9 +325,13 @@ final class GraphReader {
   }
 
   private static Tensor transposed(Tensor weight) {
+    return matrix(weight).transposed();
+  }
+
+  private static Tensor matrix(Tensor weight) {
     checkArgument(
         weight.shape().size() == 2, "its weight must be a matrix, not %s", weight.shape());
-    return weight.transposed();
+    return weight;
   }
 
   /**
