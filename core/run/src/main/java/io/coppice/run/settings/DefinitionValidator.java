@@ -346,6 +346,11 @@ public final class DefinitionValidator {
     }
     try {
       RunDefinition.of(run, 0);
+      expect(
+          run.getInitialPruning() == null || ImportedNetwork.density(run) == 1,
+          Settings.INITIAL_PRUNING,
+          "Initial pruning starts with all weights, but model.file is pruned already; leave"
+              + " pruning.initial out.");
     } catch (IllegalArgumentException e) {
       problems.add(new Problem(Settings.INPUT, "model: " + e.getMessage()));
     }
@@ -384,11 +389,6 @@ public final class DefinitionValidator {
         !hasTarget || run.getInitialPruning() == null,
         Settings.INITIAL_PRUNING,
         "Initial pruning waits for an accuracy, and predicted numbers have none; leave"
-            + " pruning.initial out.");
-    expect(
-        run.getInitialPruning() == null || ImportedNetwork.density(run) == 1,
-        Settings.INITIAL_PRUNING,
-        "Initial pruning starts with all weights, but model.file is pruned already; leave"
             + " pruning.initial out.");
     expect(
         !run.getTraining().getClassWeights() || (data != null && !data.getShares().isEmpty()),
