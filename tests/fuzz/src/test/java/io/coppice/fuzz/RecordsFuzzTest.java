@@ -78,7 +78,7 @@ class RecordsFuzzTest {
 
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final long MOST_BYTES = 100 << 20;
-  private static final Duration MOST_TIME = Duration.ofSeconds(10);
+  private static final Duration MOST_TIME = Duration.ofSeconds(2);
 
   /** The ids stay the same in later versions, so findings do, too. */
   private record FixedIds(SortedMap<Integer, Schema> schemas) implements SchemaRegistry {
@@ -164,13 +164,20 @@ class RecordsFuzzTest {
     Topic topic = TOPICS.get(Math.floorMod(input[1], TOPICS.size()));
     Entry first = run.in(topic).findFirst().orElse(run.entries().getFirst());
     byte[] value = Arrays.copyOfRange(input, 2, input.length);
+    Entry entry = new Entry(topic, 0, 0, first.timestamp(), first.key(), value);
+
+    // The first try may load classes, which Jazzer then instruments.
+    if (!isCheap(run, entry)) {
+      assertThat(isCheap(run, entry)).as("takes little memory and time").isTrue();
+    }
+  }
+
+  private static boolean isCheap(Run run, Entry entry) {
     long bytes = THREADS.getCurrentThreadAllocatedBytes();
     long nanos = THREADS.getCurrentThreadCpuTime();
-
-    read(run, new Entry(topic, 0, 0, first.timestamp(), first.key(), value));
-
-    assertThat(THREADS.getCurrentThreadAllocatedBytes() - bytes).isLessThan(MOST_BYTES);
-    assertThat(Duration.ofNanos(THREADS.getCurrentThreadCpuTime() - nanos)).isLessThan(MOST_TIME);
+    read(run, entry);
+    return THREADS.getCurrentThreadAllocatedBytes() - bytes < MOST_BYTES
+        && THREADS.getCurrentThreadCpuTime() - nanos < MOST_TIME.toNanos();
   }
 
   private static void read(Run run, Entry entry) {
