@@ -2,6 +2,8 @@ package io.coppice.schemas;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
+import org.apache.kafka.common.config.ConfigDef;
 
 /**
  * How to reach the log.
@@ -46,6 +48,31 @@ public record ClusterConfig(
   public Map<String, Object> kafka() {
     Map<String, Object> settings = new LinkedHashMap<>(clientProperties);
     settings.put("bootstrap.servers", bootstrapServers);
+    // All our groups use the classic protocol. Kafka Streams refuses that of KIP-848, and with it,
+    // a consumer could not shorten its session timeout.
+    settings.remove("group.protocol");
+    settings.remove("group.remote.assignor");
+    if ("OAUTHBEARER".equals(settings.get("sasl.mechanism"))) {
+      // Kafka's default needs jose4j, which only the broker's jars bring (KAFKA-20184).
+      settings.putIfAbsent(
+          "sasl.oauthbearer.jwt.validator.class",
+          "org.apache.kafka.common.security.oauthbearer.ClientJwtValidator");
+    }
+    return settings;
+  }
+
+  /**
+   * Settings of an admin client.
+   *
+   * @param answerMillis how long a call may take, unless the client properties say otherwise
+   */
+  public Map<String, Object> admin(int answerMillis) {
+    Map<String, Object> settings = kafka();
+    String key = "request.timeout.ms";
+    settings.putIfAbsent(key, answerMillis);
+    int requestMillis = (Integer) ConfigDef.parseType(key, settings.get(key), ConfigDef.Type.INT);
+    // Kafka refuses a call that may take less time than one of its requests.
+    settings.putIfAbsent("default.api.timeout.ms", Math.max(answerMillis, requestMillis));
     return settings;
   }
 
@@ -94,6 +121,13 @@ public record ClusterConfig(
     settings.put("batch.size", BATCH_BYTES);
     settings.put("linger.ms", 1000); // a commit sends what is left: fewer requests
     return settings;
+  }
+
+  /** The replicas of new topics, if the client properties name them as for Kafka Streams. */
+  public Optional<Short> replication() {
+    String key = "replication.factor";
+    return Optional.ofNullable(
+        (Short) ConfigDef.parseType(key, clientProperties.get(key), ConfigDef.Type.SHORT));
   }
 
   public String name(Topic topic) {

@@ -60,9 +60,12 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
   /** The user's client properties, on top of some defaults. */
   Map<String, Object> settings(Map<String, ?> defaults) {
     Map<String, Object> settings = new HashMap<>(defaults);
-    settings.putAll(config.kafka());
-    settings.put("bootstrap.servers", brokers);
+    settings.putAll(cluster().kafka());
     return settings;
+  }
+
+  private ClusterConfig cluster() {
+    return config.cluster(brokers, "", "");
   }
 
   /**
@@ -72,9 +75,7 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
    * @throws UserError if the brokers refuse or do not answer
    */
   int partitions(Optional<Integer> created, PrintWriter err) throws InterruptedException {
-    Map<String, Integer> timeouts =
-        Map.of("default.api.timeout.ms", ANSWER_MILLIS, "request.timeout.ms", ANSWER_MILLIS);
-    try (Admin admin = Admin.create(settings(timeouts))) {
+    try (Admin admin = Admin.create(cluster().admin(ANSWER_MILLIS))) {
       Set<String> topics = admin.listTopics().names().get();
       if (created.isPresent()
           && topics.contains(Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX))) {

@@ -209,9 +209,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private KafkaConsumer<byte[], byte[]> newConsumer() {
     Map<String, Object> settings =
         input.settings(Map.of("auto.offset.reset", "earliest", "max.poll.records", 2000));
-    if (!"consumer".equalsIgnoreCase((String) settings.get("group.protocol"))) {
-      settings.putIfAbsent("session.timeout.ms", TAKEOVER_MILLIS);
-    }
+    settings.putIfAbsent("session.timeout.ms", TAKEOVER_MILLIS);
     settings.putAll(
         Map.of(
             "group.id",
