@@ -2,10 +2,18 @@ package io.coppice.aggregator;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.aggregator.rounds.RoundCoordinator;
+import io.coppice.aggregator.shards.ShardAggregator;
+import io.coppice.common.Diagnostic;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Topic.Partitioning;
+import io.coppice.schemas.TopicCatalogue;
+import io.coppice.schemas.TopicCatalogue.Entry;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * Settings of an aggregator instance. Instances with the same application id and topic prefix share
@@ -47,5 +55,16 @@ public record AggregatorConfig(
   public static String applicationId(String topicPrefix) {
     String name = topicPrefix.replaceAll("[^A-Za-z0-9]+$", "");
     return name.isEmpty() ? "aggregator" : name + "-aggregator";
+  }
+
+  /** All topics that aggregators with this application id need. */
+  public static TopicCatalogue topics(
+      String topicPrefix, String applicationId, Consumer<Diagnostic> warnings) {
+    return TopicCatalogue.ofAggregator(
+        topicPrefix,
+        List.of(
+            Entry.changelog(applicationId, RoundCoordinator.STORE, Partitioning.BY_RUN),
+            Entry.changelog(applicationId, ShardAggregator.STORE, Partitioning.BY_SHARD)),
+        warnings);
   }
 }

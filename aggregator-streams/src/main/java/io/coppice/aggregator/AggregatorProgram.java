@@ -2,6 +2,7 @@ package io.coppice.aggregator;
 
 import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.TopicOptions;
@@ -10,6 +11,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -61,7 +63,12 @@ public final class AggregatorProgram extends MicronautProgram {
 
   @Override
   protected void checkTopics(ClusterOptions cluster) throws InterruptedException {
-    partitions = cluster.createTopics(topics.sizing());
+    TopicCatalogue catalogue =
+        AggregatorConfig.topics(
+            config.cluster().topicPrefix(),
+            config.applicationId(),
+            warning -> LoggerFactory.getLogger(AggregatorProgram.class).warn(warning.text()));
+    partitions = cluster.createTopics(catalogue, topics.sizing());
   }
 
   @Override

@@ -169,7 +169,6 @@ public final class AggregatorService implements Service {
     settings.putIfAbsent(StreamsConfig.MAX_WARMUP_REPLICAS_CONFIG, Integer.MAX_VALUE);
     settings.putIfAbsent(
         StreamsConfig.PROBING_REBALANCE_INTERVAL_MS_CONFIG, WARM_UP_PROBE.toMillis());
-    settings.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, -1); // the broker's default
     settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, CACHE_BYTES);
     settings.put(StreamsConfig.ROCKSDB_CONFIG_SETTER_CLASS_CONFIG, SmallRocksDb.class);
     settings.put(StreamsConfig.BUFFERED_RECORDS_PER_PARTITION_CONFIG, BUFFERED_RECORDS);

@@ -1,10 +1,10 @@
 package io.coppice.schemas;
 
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
@@ -53,6 +53,8 @@ public enum Topic {
     FOREVER(Map.of("cleanup.policy", "delete", "retention.ms", "-1", "retention.bytes", "-1")),
     /** Keeps the last record of each key forever. */
     COMPACTED(Map.of("cleanup.policy", "compact")),
+    /** The same for a changelog. Its timestamps mean nothing to us. */
+    STATE(Map.of("cleanup.policy", "compact")),
     MONTH(
         Map.of("cleanup.policy", "delete", "retention.ms", String.valueOf(30L * 24 * 3600 * 1000))),
     DAY(Map.of("cleanup.policy", "delete", "retention.ms", String.valueOf(24L * 3600 * 1000)));
@@ -61,6 +63,24 @@ public enum Topic {
 
     Retention(Map<String, String> configs) {
       this.configs = configs;
+    }
+
+    boolean isPermanent() {
+      return this != MONTH && this != DAY;
+    }
+
+    /**
+     * Kafka's settings for a topic, as far as the log depends on them.
+     *
+     * @param recordBytes size of the largest record
+     */
+    public Map<String, String> configs(int recordBytes) {
+      Map<String, String> all = new TreeMap<>(configs);
+      if (this != STATE) {
+        all.put("message.timestamp.type", "LogAppendTime");
+      }
+      all.put(RECORD_BYTES, String.valueOf(recordBytes));
+      return all;
     }
   }
 
@@ -125,18 +145,6 @@ public enum Topic {
 
   /** Kafka's settings for the topic, as far as the log depends on them. */
   public Map<String, String> configs() {
-    return configs(MAX_RECORD_BYTES);
-  }
-
-  /**
-   * The settings on a cluster that may not allow the largest records.
-   *
-   * @param recordBytes size of the largest record
-   */
-  Map<String, String> configs(int recordBytes) {
-    Map<String, String> configs = new LinkedHashMap<>(retention.configs);
-    configs.put("message.timestamp.type", "LogAppendTime");
-    configs.put(RECORD_BYTES, String.valueOf(recordBytes));
-    return configs;
+    return retention.configs(MAX_RECORD_BYTES);
   }
 }

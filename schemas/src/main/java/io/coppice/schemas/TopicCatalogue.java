@@ -1,17 +1,21 @@
 package io.coppice.schemas;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -27,16 +31,89 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 /**
  * Creates missing topics and checks existing ones. Wrong partitions or a wrong clean-up policy
  * could lose evidence or misplace shards, so such topics are rejected.
- *
- * @param prefix start of all topic names, such as {@code coppice.}
  */
-public record TopicCatalogue(String prefix) {
+public final class TopicCatalogue {
 
   private static final long TIMEOUT_SECONDS = 30;
   private static final Duration PAUSE = Duration.ofMillis(200);
   private static final String RETENTION = "retention.ms";
 
-  /** A topic has a wrong configuration. The message says what it has and what it needs. */
+  /** Some providers forbid unlimited retention. A shorter one than this is surely a mistake. */
+  private static final Duration SHORTEST_RETENTION = Duration.ofDays(365);
+
+  private final String prefix;
+  private final List<Entry> entries;
+  private final boolean mustSeeAll;
+  private final Consumer<Diagnostic> warnings;
+
+  /**
+   * The log's topics, which are checked as far as the client may describe them.
+   *
+   * @param prefix start of all topic names, such as {@code coppice.}
+   */
+  public TopicCatalogue(String prefix) {
+    this(prefix, List.of(), false, _ -> {});
+  }
+
+  private TopicCatalogue(
+      String prefix, List<Entry> changelogs, boolean mustSeeAll, Consumer<Diagnostic> warnings) {
+    this.prefix = prefix;
+    this.entries =
+        Stream.concat(
+                Arrays.stream(Topic.values())
+                    .map(t -> new Entry(t.name(prefix), t.partitioning(), t.retention())),
+                changelogs.stream())
+            .toList();
+    this.mustSeeAll = mustSeeAll;
+    this.warnings = warnings;
+  }
+
+  /**
+   * The log's topics and an aggregator's changelogs. The aggregator checks them for all other
+   * programs, so it refuses a topic whose settings it may not read.
+   *
+   * @param warnings gets the settings that work, but put records at risk
+   */
+  public static TopicCatalogue ofAggregator(
+      String prefix, List<Entry> changelogs, Consumer<Diagnostic> warnings) {
+    return new TopicCatalogue(prefix, changelogs, true, warnings);
+  }
+
+  /** A topic with its full name. */
+  public record Entry(String name, Topic.Partitioning partitioning, Topic.Retention retention) {
+
+    /** The topic in which Kafka Streams keeps a store. */
+    public static Entry changelog(String applicationId, String store, Topic.Partitioning by) {
+      return new Entry(applicationId + "-" + store + "-changelog", by, Topic.Retention.STATE);
+    }
+
+    private ConfigResource resource() {
+      return new ConfigResource(ConfigResource.Type.TOPIC, name);
+    }
+  }
+
+  /** Says each finding once, with all topics that it applies to. */
+  private static final class Findings {
+    private final Map<String, List<String>> topics = new LinkedHashMap<>();
+
+    void add(Entry topic, String format, Object... arguments) {
+      topics.computeIfAbsent(format.formatted(arguments), _ -> new ArrayList<>()).add(topic.name);
+    }
+
+    Optional<String> text() {
+      return topics.entrySet().stream()
+          .map(
+              found ->
+                  "%s %s: %s"
+                      .formatted(
+                          found.getValue().size() == 1 ? "Topic" : "Topics",
+                          String.join(", ", found.getValue()),
+                          found.getKey()))
+          .reduce((first, second) -> first + " " + second);
+    }
+  }
+
+  /** Topics have wrong settings. The message says what they have and what they need. */
   public static class MismatchException extends RuntimeException {
     MismatchException(String message) {
       super(message);
@@ -77,9 +154,18 @@ public record TopicCatalogue(String prefix) {
       }
     }
 
-    int partitions(Topic topic) {
+    /** Returns a copy with this replication, unless it has one already. */
+    public Sizing orReplicated(Optional<Short> other) {
+      return new Sizing(shardPartitions, runPartitions, replication.or(() -> other), recordBytes);
+    }
+
+    int partitions(Entry topic) {
       return topic.partitioning() == Topic.Partitioning.BY_SHARD ? shardPartitions : runPartitions;
     }
+  }
+
+  public List<Entry> entries() {
+    return entries;
   }
 
   /**
@@ -87,72 +173,70 @@ public record TopicCatalogue(String prefix) {
    *
    * @param sizing for new topics; existing ones keep their number of partitions
    * @return the actual numbers of partitions
-   * @throws MismatchException if an existing topic is wrong
+   * @throws MismatchException if existing topics are wrong
    */
   public Sizing ensure(Admin admin, Sizing sizing) throws InterruptedException {
-    Map<Topic, Integer> present = new EnumMap<>(Topic.class);
-    if (describe(admin, present).isPresent()) {
-      create(admin, sizing, present);
+    Map<Entry, TopicDescription> present = new LinkedHashMap<>();
+    List<Entry> missing = describe(admin, present);
+    // New topics get as many partitions as the existing ones, whatever the sizing says.
+    Map<Topic.Partitioning, Integer> partitions = partitions(present, new Findings());
+    int recordBytes = sizing.recordBytes();
+    while (!missing.isEmpty()) {
+      missing = create(admin, missing, sizing, partitions, recordBytes);
+      recordBytes /= 2;
     }
     return check(admin, Duration.ofSeconds(TIMEOUT_SECONDS));
   }
 
-  /** New topics get as many partitions as the existing ones, whatever the sizing says. */
-  private void create(Admin admin, Sizing sizing, Map<Topic, Integer> present)
-      throws InterruptedException {
-    Map<Topic.Partitioning, Integer> partitions = new EnumMap<>(Topic.Partitioning.class);
-    present.forEach((topic, count) -> partitions.putIfAbsent(topic.partitioning(), count));
-    int recordBytes = sizing.recordBytes();
-    while (!create(admin, sizing, partitions, recordBytes)) {
-      recordBytes /= 2;
-    }
-  }
-
-  /**
-   * Creates the topics that do not exist.
-   *
-   * @return false if the cluster has refused some, perhaps because of the size of their records
-   */
-  private boolean create(
-      Admin admin, Sizing sizing, Map<Topic.Partitioning, Integer> partitions, int recordBytes)
+  /** Returns the topics that the cluster has refused, perhaps for the size of their records. */
+  private static List<Entry> create(
+      Admin admin,
+      List<Entry> topics,
+      Sizing sizing,
+      Map<Topic.Partitioning, Integer> partitions,
+      int recordBytes)
       throws InterruptedException {
     List<NewTopic> wanted = new ArrayList<>();
-    for (Topic topic : Topic.values()) {
-      int count = partitions.getOrDefault(topic.partitioning(), sizing.partitions(topic));
+    for (Entry topic : topics) {
+      int count = partitions.getOrDefault(topic.partitioning, sizing.partitions(topic));
       wanted.add(
-          new NewTopic(topic.name(prefix), Optional.of(count), sizing.replication())
-              .configs(topic.configs(recordBytes)));
+          new NewTopic(topic.name, Optional.of(count), sizing.replication())
+              .configs(topic.retention.configs(recordBytes)));
     }
-    boolean isDone = true;
-    for (var created : admin.createTopics(wanted).values().entrySet()) {
+    var created = admin.createTopics(wanted).values();
+    List<Entry> tooLarge = new ArrayList<>();
+    Findings refused = new Findings();
+    for (Entry topic : topics) {
       try {
-        await(created.getValue());
+        await(created.get(topic.name));
       } catch (ExecutionException e) {
-        boolean mayBeTooLarge =
-            (e.getCause() instanceof PolicyViolationException
-                    || e.getCause() instanceof InvalidConfigurationException)
-                && recordBytes > Topic.MIN_RECORD_BYTES;
-        if (!mayBeTooLarge && !(e.getCause() instanceof TopicExistsException)) {
-          throw new IllegalStateException(
-              "Topic " + created.getKey() + " cannot be created: " + e.getCause().getMessage(),
-              e.getCause());
+        switch (e.getCause()) {
+          case TopicExistsException _ -> {}
+          case AuthorizationException _ ->
+              refused.add(
+                  topic,
+                  "missing, and this user may not create topics; see"
+                      + " docs/operations.md#your-own-kafka.");
+          case PolicyViolationException _, InvalidConfigurationException _
+              when recordBytes > Topic.MIN_RECORD_BYTES ->
+              tooLarge.add(topic);
+          default ->
+              throw new IllegalStateException(
+                  "Topic " + topic.name + " cannot be created: " + e.getCause().getMessage(),
+                  e.getCause());
         }
-        isDone &= !mayBeTooLarge;
       }
     }
-    return isDone;
-  }
-
-  private ConfigResource resource(Topic topic) {
-    return new ConfigResource(ConfigResource.Type.TOPIC, topic.name(prefix));
+    Failures.throwIf(refused.text(), MismatchException::new);
+    return tooLarge;
   }
 
   /**
-   * Waits until all topics exist, and checks them as far as this client may describe them.
+   * Waits until all topics exist, and checks them.
    *
    * @param patience how long to wait for a missing topic
    * @return the actual numbers of partitions
-   * @throws MismatchException names the first topic that is still missing, or is wrong
+   * @throws MismatchException names the first topic that is still missing, or all that are wrong
    */
   public Sizing check(Admin admin, Duration patience) throws InterruptedException {
     long giveUp = System.nanoTime() + patience.toNanos();
@@ -168,60 +252,78 @@ public record TopicCatalogue(String prefix) {
     }
   }
 
-  private MissingException missing(Topic topic) {
+  private static MissingException missing(Entry topic) {
     return new MissingException(
-        "Topic " + topic.name(prefix) + " is missing; start an aggregator; it creates the topic.");
+        "Topic " + topic.name + " is missing; start an aggregator; it creates the topic.");
   }
 
   private Sizing check(Admin admin) throws InterruptedException {
-    Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
-    Failures.throwIf(describe(admin, partitions), this::missing);
-    int byShard = sameCount(partitions, Topic.Partitioning.BY_SHARD);
-    int byRun = sameCount(partitions, Topic.Partitioning.BY_RUN);
-    if (byShard == 0 || byRun == 0) {
+    Map<Entry, TopicDescription> present = new LinkedHashMap<>();
+    Failures.throwIf(describe(admin, present).stream().findFirst(), TopicCatalogue::missing);
+    Findings faults = new Findings();
+    Findings risks = new Findings();
+    Map<Topic.Partitioning, Integer> partitions = partitions(present, faults);
+    if (partitions.size() < Topic.Partitioning.values().length) {
       throw new MismatchException(
           "This user may not describe topics that start with " + prefix + ".");
     }
-    int recordBytes = checkConfigs(admin, partitions.keySet());
-    return new Sizing(byShard, byRun, Optional.empty(), recordBytes);
+    Map<Entry, Config> configs = configs(admin, present.keySet());
+    int recordBytes = Topic.MAX_RECORD_BYTES;
+    for (Entry topic : entries) {
+      Config actual = configs.get(topic);
+      if (actual != null) {
+        checkConfigs(topic, actual, faults);
+        findRisks(topic, present.get(topic), actual, risks);
+        recordBytes = Math.min(recordBytes, Integer.parseInt(value(actual, Topic.RECORD_BYTES)));
+      } else if (mustSeeAll) {
+        faults.add(
+            topic,
+            "the aggregator may not read the settings, so records could expire unnoticed; grant"
+                + " it Describe and DescribeConfigs.");
+      }
+    }
+    Failures.throwIf(faults.text(), MismatchException::new);
+    risks.text().ifPresent(text -> warnings.accept(Diagnostic.warning("topics-at-risk", text)));
+    return new Sizing(
+        partitions.get(Topic.Partitioning.BY_SHARD),
+        partitions.get(Topic.Partitioning.BY_RUN),
+        Optional.empty(),
+        recordBytes);
   }
 
   /**
    * Describes the topics that exist, as far as this client may.
    *
-   * @param partitions gets their numbers of partitions
-   * @return the first missing topic
+   * @param present gets their descriptions
+   * @return the missing topics
    */
-  private Optional<Topic> describe(Admin admin, Map<Topic, Integer> partitions)
+  private List<Entry> describe(Admin admin, Map<Entry, TopicDescription> present)
       throws InterruptedException {
-    List<String> names = Arrays.stream(Topic.values()).map(t -> t.name(prefix)).toList();
-    var described = admin.describeTopics(names).topicNameValues();
-    Topic missing = null;
-    for (Topic topic : Topic.values()) {
+    var described =
+        admin.describeTopics(entries.stream().map(Entry::name).toList()).topicNameValues();
+    List<Entry> missing = new ArrayList<>();
+    for (Entry topic : entries) {
       try {
-        TopicDescription found = await(described.get(topic.name(prefix)));
-        partitions.put(topic, found.partitions().size());
+        present.put(topic, await(described.get(topic.name)));
       } catch (ExecutionException e) {
         if (e.getCause() instanceof UnknownTopicOrPartitionException) {
-          missing = missing == null ? topic : missing;
+          missing.add(topic);
         } else if (!(e.getCause() instanceof AuthorizationException)) {
           throw undescribed(topic, e);
         }
       }
     }
-    return Optional.ofNullable(missing);
+    return missing;
   }
 
-  /** Returns the size of the largest record that fits into every topic. */
-  private int checkConfigs(Admin admin, Collection<Topic> topics) throws InterruptedException {
-    int recordBytes = Topic.MAX_RECORD_BYTES;
-    var described = admin.describeConfigs(topics.stream().map(this::resource).toList()).values();
-    for (Topic topic : topics) {
+  /** The settings of topics, as far as this client may read them. */
+  private static Map<Entry, Config> configs(Admin admin, Collection<Entry> topics)
+      throws InterruptedException {
+    var described = admin.describeConfigs(topics.stream().map(Entry::resource).toList()).values();
+    Map<Entry, Config> configs = new LinkedHashMap<>();
+    for (Entry topic : topics) {
       try {
-        Config actual = await(described.get(resource(topic)));
-        checkConfigs(topic, actual);
-        recordBytes =
-            Math.min(recordBytes, Integer.parseInt(actual.get(Topic.RECORD_BYTES).value()));
+        configs.put(topic, await(described.get(topic.resource())));
       } catch (ExecutionException e) {
         if (e.getCause() instanceof UnknownTopicOrPartitionException) {
           throw missing(topic); // another broker has answered, which does not know it yet
@@ -230,55 +332,78 @@ public record TopicCatalogue(String prefix) {
         }
       }
     }
-    return recordBytes;
+    return configs;
   }
 
-  private IllegalStateException undescribed(Topic topic, ExecutionException e) {
+  private static IllegalStateException undescribed(Entry topic, ExecutionException e) {
     return new IllegalStateException(
-        "Topic " + topic.name(prefix) + " cannot be described: " + e.getCause().getMessage(),
-        e.getCause());
+        "Topic " + topic.name + " cannot be described: " + e.getCause().getMessage(), e.getCause());
   }
 
-  /** Number of partitions of these topics; 0 if there are none. */
-  private int sameCount(Map<Topic, Integer> partitions, Topic.Partitioning partitioning) {
-    Topic first = null;
-    for (Topic topic : partitions.keySet()) {
-      if (topic.partitioning() != partitioning) {
+  /** The number of partitions of the first topic of each kind. All others must have the same. */
+  private static Map<Topic.Partitioning, Integer> partitions(
+      Map<Entry, TopicDescription> present, Findings faults) {
+    Map<Topic.Partitioning, Entry> firsts = new EnumMap<>(Topic.Partitioning.class);
+    Map<Topic.Partitioning, Integer> partitions = new EnumMap<>(Topic.Partitioning.class);
+    present.forEach(
+        (topic, description) -> {
+          int count = description.partitions().size();
+          Entry first = firsts.computeIfAbsent(topic.partitioning, _ -> topic);
+          int wanted = partitions.computeIfAbsent(topic.partitioning, _ -> count);
+          if (count != wanted) {
+            faults.add(
+                topic, "%d partitions; there must be %d, as in %s.", count, wanted, first.name);
+          }
+        });
+    return partitions;
+  }
+
+  private static void checkConfigs(Entry topic, Config actual, Findings faults) {
+    for (var setting : topic.retention.configs(Topic.MIN_RECORD_BYTES).entrySet()) {
+      String key = setting.getKey();
+      String wanted = setting.getValue();
+      String value = value(actual, key);
+      if (wanted.equals(value)) {
         continue;
       }
-      if (first == null) {
-        first = topic;
-      } else if (!partitions.get(topic).equals(partitions.get(first))) {
-        throw new MismatchException(
-            String.format(
-                "Topic %s has %d partitions but %s has %d: both must have the same number.",
-                topic.name(prefix),
-                partitions.get(topic),
-                first.name(prefix),
-                partitions.get(first)));
+      switch (key) {
+        case Topic.RECORD_BYTES -> {
+          if (Long.parseLong(value) < Topic.MIN_RECORD_BYTES) {
+            faults.add(topic, "%s is %s; it must be at least %s.", key, value, wanted);
+          }
+        }
+        case RETENTION -> {
+          if (topic.retention == Topic.Retention.FOREVER
+              && Long.parseLong(value) < SHORTEST_RETENTION.toMillis()) {
+            faults.add(topic, "%s is %s; it must be -1, or at least a year.", key, value);
+          }
+        }
+        default -> faults.add(topic, "%s is %s; it must be %s.", key, value, wanted);
       }
     }
-    return first == null ? 0 : partitions.get(first);
   }
 
-  private void checkConfigs(Topic topic, Config actual) {
-    for (var wanted : topic.configs(Topic.MIN_RECORD_BYTES).entrySet()) {
-      if (topic.isInternal() && wanted.getKey().equals(RETENTION)) {
-        continue; // not evidence
-      }
-      ConfigEntry entry = actual.get(wanted.getKey());
-      String value = entry == null ? "" : entry.value();
-      boolean fits =
-          wanted.getKey().equals(Topic.RECORD_BYTES)
-              ? Long.parseLong(value) >= Long.parseLong(wanted.getValue())
-              : wanted.getValue().equals(value);
-      if (!fits) {
-        throw new MismatchException(
-            String.format(
-                "Topic %s has %s=%s but needs %s.",
-                topic.name(prefix), wanted.getKey(), value, wanted.getValue()));
-      }
+  private static void findRisks(
+      Entry topic, TopicDescription description, Config actual, Findings risks) {
+    String millis = value(actual, RETENTION);
+    if (topic.retention == Topic.Retention.FOREVER && !millis.equals("-1")) {
+      risks.add(
+          topic,
+          "records expire after %d days (%s), so export the bundles of runs before then.",
+          Duration.ofMillis(Long.parseLong(millis)).toDays(),
+          RETENTION);
     }
+    if (topic.retention.isPermanent()
+        && description.partitions().getFirst().replicas().size() > 1
+        && value(actual, "min.insync.replicas").equals("1")) {
+      risks.add(
+          topic, "min.insync.replicas is 1, so one failed broker can lose committed records.");
+    }
+  }
+
+  private static String value(Config config, String key) {
+    ConfigEntry entry = config.get(key);
+    return entry == null ? "" : entry.value();
   }
 
   private static <V> V await(org.apache.kafka.common.KafkaFuture<V> future)

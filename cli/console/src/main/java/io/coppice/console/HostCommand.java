@@ -56,6 +56,7 @@ final class HostCommand extends Subcommand {
     }
     try (StopSignal stop = new StopSignal();
         Host host = Host.start(coalition, options)) {
+      host.warnings().forEach(out::println);
       out.printf(
           "%nPartners reach this machine at %s. The page is at %s%n",
           coalition.address(), host.services().page());

@@ -15,7 +15,6 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
@@ -110,7 +109,12 @@ public final class ClusterOptions extends BrokerOptions {
    * @return the partitions that the topics have
    */
   public Sizing createTopics(Sizing wanted) throws InterruptedException {
-    return ask(admin -> new TopicCatalogue(config().topicPrefix()).ensure(admin, wanted));
+    return createTopics(new TopicCatalogue(config().topicPrefix()), wanted);
+  }
+
+  /** The same for a catalogue. Without a replication, that of the client properties counts. */
+  public Sizing createTopics(TopicCatalogue catalogue, Sizing wanted) throws InterruptedException {
+    return ask(admin -> catalogue.ensure(admin, wanted.orReplicated(config().replication())));
   }
 
   /** Checks that all topics exist and keep what they must. */
@@ -138,10 +142,9 @@ public final class ClusterOptions extends BrokerOptions {
   /** Asks the brokers, and turns every failure into a sentence. */
   public <T> T ask(Question<T> question) throws InterruptedException {
     checkOperator();
-    Map<String, Object> settings = config().kafka();
-    settings.putIfAbsent("default.api.timeout.ms", ANSWER_MILLIS);
+    ClusterConfig cluster = config();
     requireListener();
-    try (Admin admin = Admin.create(settings)) {
+    try (Admin admin = Admin.create(cluster.admin(ANSWER_MILLIS))) {
       return question.ask(admin);
     } catch (TopicCatalogue.MissingException e) {
       throw UserError.notYet(e, e.getMessage());

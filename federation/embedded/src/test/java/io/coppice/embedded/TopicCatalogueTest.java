@@ -3,6 +3,7 @@ package io.coppice.embedded;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.MismatchException;
@@ -114,36 +115,86 @@ class TopicCatalogueTest {
     assertThatThrownBy(() -> new TopicCatalogue("uneven.").ensure(admin, SMALL))
         .isInstanceOf(MismatchException.class)
         .hasMessage(
-            "Topic uneven.aggregates has 5 partitions but uneven.updates has 3: both must have the"
-                + " same number.");
+            "Topic uneven.aggregates: 5 partitions; there must be 3, as in uneven.updates.");
   }
 
   @Test
   void rejectsCompactedAuditTopics() throws Exception {
-    create("lossy.updates", 3, Map.of("cleanup.policy", "compact"));
+    create("lossy.updates", 3, with(Topic.UPDATES, "cleanup.policy", "compact"));
     assertThatThrownBy(() -> new TopicCatalogue("lossy.").ensure(admin, SMALL))
         .isInstanceOf(MismatchException.class)
-        .hasMessage("Topic lossy.updates has cleanup.policy=compact but needs delete.");
+        .hasMessage("Topic lossy.updates: cleanup.policy is compact; it must be delete.");
   }
 
   @Test
   void rejectsAuditTopicsWithRetention() throws Exception {
-    Map<String, String> configs = new HashMap<>(Topic.ROUNDS.configs());
-    configs.put("retention.ms", "1000");
-    create("short.rounds", 2, configs);
+    create("short.rounds", 2, with(Topic.ROUNDS, "retention.ms", "1000"));
     assertThatThrownBy(() -> new TopicCatalogue("short.").ensure(admin, SMALL))
         .isInstanceOf(MismatchException.class)
-        .hasMessage("Topic short.rounds has retention.ms=1000 but needs -1.");
+        .hasMessage("Topic short.rounds: retention.ms is 1000; it must be -1, or at least a year.");
   }
 
   @Test
   void rejectsTopicsThatAreTooSmallForTheirRecords() throws Exception {
-    Map<String, String> configs = new HashMap<>(Topic.MASKS.configs());
-    configs.put("max.message.bytes", "1000000");
-    create("narrow.masks", 2, configs);
+    create("narrow.masks", 2, with(Topic.MASKS, "max.message.bytes", "1000000"));
     assertThatThrownBy(() -> new TopicCatalogue("narrow.").ensure(admin, SMALL))
         .isInstanceOf(MismatchException.class)
-        .hasMessageContaining("Topic narrow.masks has max.message.bytes=1000000 but needs");
+        .hasMessage(
+            "Topic narrow.masks: max.message.bytes is 1000000; it must be at least 1048576.");
+  }
+
+  @Test
+  void reportsAllMismatchesAtOnceAlsoThoseOfChangelogs() throws Exception {
+    create("many.runs", 2, with(Topic.RUNS, "retention.ms", "1000"));
+    create("many.rounds", 2, with(Topic.ROUNDS, "retention.ms", "1000"));
+    create("many.app-store-changelog", 5, Map.of());
+    assertThatThrownBy(() -> ofAggregator("many.", new ArrayList<>()).ensure(admin, SMALL))
+        .isInstanceOf(MismatchException.class)
+        .hasMessage(
+            "Topic many.app-store-changelog: 5 partitions; there must be 2, as in many.runs."
+                + " Topics many.runs, many.rounds: retention.ms is 1000; it must be -1, or at"
+                + " least a year."
+                + " Topic many.app-store-changelog: cleanup.policy is delete; it must be compact.");
+  }
+
+  @Test
+  void acceptsTenYearsWithAWarningAndAWeekForRejects() throws Exception {
+    String tenYears = String.valueOf(Duration.ofDays(3650).toMillis());
+    create("decade.rounds", 2, with(Topic.ROUNDS, "retention.ms", tenYears));
+    create("decade.rejects", 3, with(Topic.REJECTS, "retention.ms", "604800000"));
+    List<Diagnostic> warnings = new ArrayList<>();
+
+    assertThat(ofAggregator("decade.", warnings).ensure(admin, SMALL)).isEqualTo(SMALL);
+
+    assertThat(warnings)
+        .extracting(Diagnostic::text)
+        .containsExactly(
+            "Topic decade.rounds: records expire after 3650 days (retention.ms), so export the"
+                + " bundles of runs before then.");
+  }
+
+  /** One broker cannot hold two replicas, which shows that they were asked for. */
+  @Test
+  void changelogsGetTheReplicationAndThePartitionsOfTheirInputs() throws Exception {
+    new TopicCatalogue("state.").ensure(admin, SMALL);
+    TopicCatalogue catalogue = ofAggregator("state.", new ArrayList<>());
+
+    assertThatThrownBy(() -> catalogue.ensure(admin, SMALL.orReplicated(Optional.of((short) 2))))
+        .hasMessageContainingAll("state.app-store-changelog cannot be created", "2 time(s)");
+    assertThat(catalogue.ensure(admin, Sizing.DEFAULT)).isEqualTo(SMALL);
+    assertThat(partitions("state.app-store-changelog")).isEqualTo(2);
+  }
+
+  private static TopicCatalogue ofAggregator(String prefix, List<Diagnostic> warnings) {
+    var changelog =
+        TopicCatalogue.Entry.changelog(prefix + "app", "store", Topic.Partitioning.BY_RUN);
+    return TopicCatalogue.ofAggregator(prefix, List.of(changelog), warnings::add);
+  }
+
+  private static Map<String, String> with(Topic topic, String key, String value) {
+    Map<String, String> configs = new HashMap<>(topic.configs());
+    configs.put(key, value);
+    return configs;
   }
 
   @Test

@@ -1,5 +1,7 @@
 package io.coppice.host;
 
+import io.coppice.aggregator.AggregatorConfig;
+import io.coppice.common.Diagnostic;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.learning.data.Dataset;
@@ -11,15 +13,18 @@ import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.apache.kafka.common.utils.Utils;
 
 /**
@@ -51,8 +56,11 @@ public final class Host implements AutoCloseable {
   private final HostServices services;
   private final RelayServer relay;
   private final Set<Rollback> known;
+  private final List<Diagnostic> warnings;
 
-  private Host(Coalition coalition, HostServices services, int port) throws IOException {
+  private Host(Coalition coalition, HostServices services, int port, List<Diagnostic> warnings)
+      throws IOException {
+    this.warnings = List.copyOf(warnings);
     this.coalition = coalition;
     this.services = services;
     this.known = new HashSet<>(rollbacks());
@@ -84,18 +92,21 @@ public final class Host implements AutoCloseable {
    */
   public static Host start(Coalition coalition, Options options)
       throws IOException, InterruptedException {
-    HostServices services = startServices(coalition, options);
+    List<Diagnostic> warnings = new ArrayList<>();
+    HostServices services = startServices(coalition, options, warnings::add);
     try {
       services.page(); // starts it
       coalition.writeCluster(services.log().cluster());
-      return new Host(coalition, services, options.port().orElse(coalition.address().getPort()));
+      int port = options.port().orElse(coalition.address().getPort());
+      return new Host(coalition, services, port, warnings);
     } catch (IOException | RuntimeException e) {
       services.close();
       throw e;
     }
   }
 
-  private static HostServices startServices(Coalition coalition, Options options)
+  private static HostServices startServices(
+      Coalition coalition, Options options, Consumer<Diagnostic> warnings)
       throws InterruptedException {
     Path directory = coalition.directory();
     TestData test =
@@ -107,12 +118,20 @@ public final class Host implements AutoCloseable {
       return HostServices.start(directory, EmbeddedCluster.start(directory, 0, 0, SIZING), test);
     }
     ClusterOptions cluster = options.cluster().get();
-    Sizing sizing = cluster.createTopics(Sizing.DEFAULT);
+    String prefix = cluster.config().topicPrefix();
+    TopicCatalogue topics =
+        AggregatorConfig.topics(prefix, AggregatorConfig.applicationId(prefix), warnings);
+    Sizing sizing = cluster.createTopics(topics, Sizing.DEFAULT);
     return HostServices.start(directory, EventLog.of(cluster.config()), sizing, test);
   }
 
   public HostServices services() {
     return services;
+  }
+
+  /** The settings of an external cluster that put the log at risk. */
+  public List<Diagnostic> warnings() {
+    return warnings;
   }
 
   /** The rollbacks that partners have reported since the last call, or since the start. */
