@@ -39,8 +39,8 @@ import org.apache.avro.specific.SpecificRecord;
 /** A cluster's log: finds runs and what they hold, and writes definitions and commands. */
 public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
 
-  /** The longest transaction that brokers allow by default. */
-  private static final Duration LONGEST_DEFINITION = Duration.ofMinutes(15);
+  /** The longest transaction that brokers allow by default. Only a model's upload asks for it. */
+  private static final Duration LONGEST_UPLOAD = Duration.ofMinutes(15);
 
   private static final Duration POLL = Duration.ofMillis(200);
 
@@ -147,7 +147,10 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
         run.getRunId());
     String id = run.getRunId();
     long since;
-    try (TransactionalWriter writer = writer(id)) {
+    try (TransactionalWriter writer =
+        run.getModel() == null
+            ? writer(id)
+            : new TransactionalWriter(cluster, transactionalId(id), id, LONGEST_UPLOAD)) {
       writer.begin();
       if (run.getModel() != null) {
         RunDefinition planned = RunDefinition.of(run, 0);
@@ -166,8 +169,11 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
   }
 
   private TransactionalWriter writer(String runId) {
-    return new TransactionalWriter(
-        cluster, cluster.topicPrefix() + "define." + runId, runId, LONGEST_DEFINITION);
+    return new TransactionalWriter(cluster, transactionalId(runId), runId);
+  }
+
+  private String transactionalId(String runId) {
+    return cluster.topicPrefix() + "define." + runId;
   }
 
   /** Asks a run to stop or resume; see the other method. */
