@@ -12,12 +12,14 @@ import java.util.TreeMap;
 /**
  * A file of client properties, like {@code --command-config} of Kafka's own tools. Keys that start
  * with {@code schema.registry.}, {@code basic.auth.} or {@code bearer.auth.} are for the schema
- * registry's client. All others are for Kafka's clients.
+ * registry's client, and so is {@value #AUTO_REGISTER}. All others are for Kafka's clients.
  */
 public record ClientConfigFile(Map<String, String> kafka, Map<String, String> registry) {
 
   /** Key of the start of all topic names, among those for Kafka. */
   public static final String TOPIC_PREFIX = "coppice.topic-prefix";
+
+  static final String AUTO_REGISTER = "auto.register.schemas";
 
   public static final ClientConfigFile NONE = new ClientConfigFile(Map.of(), Map.of());
 
@@ -55,6 +57,7 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
   private static boolean isForRegistry(String key) {
     return key.startsWith("schema.registry.")
         || key.startsWith("basic.auth.")
-        || key.startsWith("bearer.auth.");
+        || key.startsWith("bearer.auth.")
+        || key.equals(AUTO_REGISTER);
   }
 }

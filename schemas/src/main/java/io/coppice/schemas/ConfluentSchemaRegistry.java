@@ -26,6 +26,8 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
 
   private static final int CACHED_SCHEMAS = 1000;
   private static final int ATTEMPTS = 3;
+  private static final int UNAUTHORIZED = 401;
+  private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
 
   private static final int SUBJECT_NOT_FOUND = 40401;
@@ -41,6 +43,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
 
   private final String url;
   private final SchemaRegistryClient client;
+  private final boolean mayRegister;
   private volatile long nextCheckNanos = System.nanoTime();
 
   /**
@@ -53,26 +56,52 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
     this.client = new CachedSchemaRegistryClient(url, CACHED_SCHEMAS, settings);
+    this.mayRegister =
+        !"false".equalsIgnoreCase(String.valueOf(properties.get(ClientConfigFile.AUTO_REGISTER)));
   }
 
+  /** Looks the schema up first, so that most programs only need the right to read. */
   @Override
   public int idOf(String subject, Schema schema) {
+    return registeredId(subject, schema).orElseGet(() -> register(subject, schema));
+  }
+
+  private int register(String subject, Schema schema) {
+    if (!mayRegister) {
+      throw unregistered(subject, null);
+    }
     try {
       return send(() -> client.register(subject, new AvroSchema(portable(schema))));
     } catch (RestClientException e) {
-      throw refused(e, "refused the schema of " + subject);
+      throw e.getStatus() == UNAUTHORIZED || e.getStatus() == FORBIDDEN
+          ? unregistered(subject, e)
+          : refused(e, "refused the schema of " + subject);
     } catch (IOException e) {
       throw unreachable(e);
     }
   }
 
+  /** Waiting helps, because an aggregator registers all schemas when it starts. */
+  private UnreachableException unregistered(String subject, RestClientException cause) {
+    return new UnreachableException(
+        ("The schema registry at %s lacks this version's schema of %s, and this client may not"
+                + " register it: start an aggregator of this version that may")
+            .formatted(url, subject),
+        cause);
+  }
+
   @Override
   public Optional<Integer> find(String subject, Schema schema) {
+    return registeredId(subject, schema)
+        .or(() -> ReleasedSchemas.idOf(new Schema.Parser().parse(portable(schema))));
+  }
+
+  private Optional<Integer> registeredId(String subject, Schema schema) {
     try {
       return Optional.of(send(() -> client.getId(subject, new AvroSchema(portable(schema)))));
     } catch (RestClientException e) {
       if (e.getErrorCode() == SCHEMA_NOT_FOUND || e.getErrorCode() == SUBJECT_NOT_FOUND) {
-        return ReleasedSchemas.idOf(new Schema.Parser().parse(portable(schema)));
+        return Optional.empty();
       }
       throw refused(e, "refused the schema of " + subject);
     } catch (IOException e) {

@@ -54,7 +54,7 @@ public interface SchemaRegistry {
     }
   }
 
-  /** The registry did not answer: trying again may help. */
+  /** The registry did not answer, or still lacks our schemas: trying again may help. */
   final class UnreachableException extends RegistryException {
     public UnreachableException(String message, Throwable cause) {
       super(message, cause);

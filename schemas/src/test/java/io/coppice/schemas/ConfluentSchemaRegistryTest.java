@@ -96,6 +96,22 @@ class ConfluentSchemaRegistryTest {
         .withMessage(sentence);
   }
 
+  @Test
+  void registersOnlyWhatIsMissingAndNeverTakesAFixedIdForIt() {
+    body = "{\"error_code\": 40401, \"message\": \"Subject not found\"}";
+    server.createContext("/subjects/known", exchange -> answer(exchange, 200, "{\"id\": 7}"));
+    server.createContext("/subjects/known/versions", exchange -> answer(exchange, 403, "{}"));
+    server.createContext(
+        "/subjects/new/versions", exchange -> answer(exchange, 200, "{\"id\": 8}"));
+
+    assertThat(registry().idOf("known", AgentJoined.SCHEMA$)).isEqualTo(7);
+    assertThat(registry().idOf("new", AgentJoined.SCHEMA$)).isEqualTo(8);
+    var modest = new ConfluentSchemaRegistry(url, Map.of("auto.register.schemas", "false"));
+    assertThatExceptionOfType(SchemaRegistry.UnreachableException.class)
+        .isThrownBy(() -> modest.idOf("new", AgentJoined.SCHEMA$))
+        .withMessageContaining("lacks this version's schema of new");
+  }
+
   /** The client finds its ways to log in as services, whose names the build relocates. */
   @ParameterizedTest
   @CsvSource({"basic, USER_INFO, user.info, Basic YTpi", "bearer, STATIC_TOKEN, token, Bearer a:b"})
