@@ -80,6 +80,7 @@ podMonitor:
 # For all pods.
 env: {}                   # such as {COPPICE_LOG_FORMAT: json}; every option of a program has a variable
 storageClass: ""          # empty: the cluster's default
+serviceAccountName: ""    # an existing account, for a cloud's login to Kafka. Empty: the namespace's default
 podAnnotations: {}
 podSecurityContext: {runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch}
 nodeSelector: {}

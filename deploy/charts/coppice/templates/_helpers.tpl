@@ -45,6 +45,9 @@ metadata:
 spec:
   enableServiceLinks: false
   automountServiceAccountToken: false
+  {{- with $all.serviceAccountName }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   terminationGracePeriodSeconds: 40
   securityContext: {{ merge (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) ($all.podSecurityContext | default dict) | toJson }}
   {{- with $all.image.pullSecrets }}
