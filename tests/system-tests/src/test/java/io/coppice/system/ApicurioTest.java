@@ -16,9 +16,6 @@ import io.coppice.serving.Stays;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
-import io.coppice.testing.FreePorts;
-import io.coppice.testing.Repository;
-import io.coppice.testing.Tools;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,9 +47,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class ApicurioTest {
 
-  private static final Path APICURIO =
-      Repository.file("tests/system-tests/target/apicurio/quarkus-run.jar");
-
   @TempDir private static Path directory;
   @AutoClose private static Machine machine;
   @AutoClose private static LocalCluster cluster;
@@ -61,32 +55,14 @@ class ApicurioTest {
 
   @BeforeAll
   static void start() throws Exception {
-    Tools.need(Files.exists(APICURIO), "Apicurio, which ./mvnw verify -Pfaults downloads");
-
     machine = new Machine(directory, CoalitionStory.COPPICE, Map.of());
-    int port = FreePorts.next();
-    int healthPort = FreePorts.next();
-    Command apicurio =
-        machine.type(
-            """
-        exec '%s/bin/java' -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx384m \
-        -Dquarkus.http.host=127.0.0.1 -Dquarkus.http.port=%d \
-        -Dquarkus.management.host=127.0.0.1 -Dquarkus.management.port=%d \
-        -Dapicurio.rules.global.compatibility=BACKWARD -jar '%s'
-        """
-                .formatted(System.getProperty("java.home"), port, healthPort, APICURIO));
-    Await.answer(
-        healthPort,
-        "/health/ready",
-        answer -> answer.contains("UP") && !answer.contains("DOWN"),
-        apicurio::output);
-
+    String registry = Apicurio.start(machine);
     EmbeddedCluster embedded = EmbeddedCluster.startTemporary(TestCluster.SIZING);
     withEmbeddedRegistry = embedded.config();
     ClusterConfig config =
         new ClusterConfig(
             embedded.config().bootstrapServers(),
-            "http://127.0.0.1:" + port + "/apis/ccompat/v7",
+            registry,
             ClusterConfig.DEFAULT_TOPIC_PREFIX,
             Map.of(),
             Map.of("http.read.timeout.ms", "30000")); // its first answer is slow on a busy machine
