@@ -1,15 +1,20 @@
 package io.coppice.schemas;
 
+import io.coppice.shaded.confluent.kafka.schemaregistry.ParsedSchema;
 import io.coppice.shaded.confluent.kafka.schemaregistry.avro.AvroSchema;
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.CachedSchemaRegistryClient;
-import io.coppice.shaded.confluent.kafka.schemaregistry.client.SchemaRegistryClient;
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.exceptions.RestClientException;
+import io.coppice.shaded.google.common.cache.Cache;
+import io.coppice.shaded.google.common.cache.CacheBuilder;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.apache.avro.Schema;
 
 /**
@@ -34,6 +39,9 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
 
   private static final int SCHEMA_NOT_FOUND = 40403;
 
+  /** HTTP statuses of a failed login, an overload or an outage. No id is to blame for them. */
+  private static final Set<Integer> GENERAL_FAILURES = Set.of(401, 407, 408, 429, 502, 503, 504);
+
   /** Confluent's defaults are one minute each, which is too long at a start. */
   private static final Map<String, String> TIMEOUTS =
       Map.of("http.connect.timeout.ms", "5000", "http.read.timeout.ms", "10000");
@@ -42,9 +50,19 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   private static final Duration BETWEEN_CHECKS = Duration.ofSeconds(1);
 
   private final String url;
-  private final SchemaRegistryClient client;
   private final boolean mayRegister;
+  private final AvroClient client;
   private volatile long nextCheckNanos = System.nanoTime();
+
+  /** Reasons by id, so that a flood of records does not become a flood of requests. */
+  private final Cache<Integer, String> unusable =
+      CacheBuilder.newBuilder()
+          .maximumSize(CACHED_SCHEMAS)
+          .expireAfterWrite(1, TimeUnit.MINUTES)
+          .build();
+
+  /** The id that was last returned. Until then it is 0, which no registry assigns. */
+  private volatile int usableId;
 
   /**
    * @param url one URL, or several separated by commas
@@ -55,9 +73,9 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
-    this.client = new CachedSchemaRegistryClient(url, CACHED_SCHEMAS, settings);
     this.mayRegister =
         !"false".equalsIgnoreCase(String.valueOf(properties.get(ClientConfigFile.AUTO_REGISTER)));
+    this.client = new AvroClient(url, settings);
   }
 
   /** Looks the schema up first, so that most programs only need the right to read. */
@@ -122,6 +140,10 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
 
   @Override
   public Schema schemaOf(int id) {
+    String reason = unusable.getIfPresent(id);
+    if (reason != null) {
+      throw new UnusableSchemaException(reason);
+    }
     try {
       Optional<Schema> schema = lookUp(id);
       if (schema.isEmpty()) {
@@ -132,20 +154,73 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
           () ->
               new UnknownSchemaException(
                   "The schema registry at " + url + " has no schema with id " + id + ".", null));
+    } catch (UnusableSchemaException e) {
+      unusable.put(id, e.getMessage());
+      throw e;
     } catch (IOException e) {
       throw unreachable(e);
     }
   }
 
   private Optional<Schema> lookUp(int id) throws IOException {
-    try {
-      return Optional.of(
-          new Schema.Parser().parse(send(() -> client.getSchemaById(id)).canonicalString()));
-    } catch (RestClientException e) {
-      if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
-        return ReleasedSchemas.schemaOf(id);
+    if (id < 0) {
+      return Optional.empty();
+    }
+    // One error may be a short outage. An id is only blamed if it fails each time, and others work.
+    for (int attempt = 1; ; attempt++) {
+      try {
+        String text = send(() -> client.getSchemaById(id)).canonicalString();
+        usableId = id;
+        return Optional.of(new Schema.Parser().parse(text));
+      } catch (RestClientException e) {
+        if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
+          return ReleasedSchemas.schemaOf(id);
+        }
+        if (GENERAL_FAILURES.contains(e.getStatus()) || !client.answersFor(usableId)) {
+          throw refused(e, "did not return the schema with id " + id);
+        }
+        if (attempt == ATTEMPTS) {
+          throw new UnusableSchemaException(
+              "the registry refuses its schema id %d with HTTP %d".formatted(id, e.getStatus()));
+        }
       }
-      throw refused(e, "did not return the schema with id " + id);
+    }
+  }
+
+  /** Confluent's client reports a schema that it cannot parse like an outage. This one does not. */
+  private static final class AvroClient extends CachedSchemaRegistryClient {
+
+    AvroClient(String url, Map<String, ?> settings) {
+      super(url, CACHED_SCHEMAS, settings);
+    }
+
+    @Override
+    public Optional<ParsedSchema> parseSchema(
+        io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.entities.Schema found) {
+      String type = Objects.requireNonNullElse(found.getSchemaType(), AvroSchema.TYPE);
+      if (!type.equals(AvroSchema.TYPE)) {
+        throw new UnusableSchemaException("its schema is " + type + ", not Avro");
+      }
+      if (found.getReferences() != null && !found.getReferences().isEmpty()) {
+        throw new UnusableSchemaException("its schema has references to other schemas");
+      }
+      try {
+        AvroSchema avro = new AvroSchema(found.getSchema());
+        new Schema.Parser().parse(avro.canonicalString()); // stricter than Confluent's parser
+        return Optional.of(avro);
+      } catch (RuntimeException | StackOverflowError _) {
+        throw new UnusableSchemaException("its schema is not valid Avro");
+      }
+    }
+
+    /** Whether the registry returns this schema, or says that it has none. Bypasses the cache. */
+    boolean answersFor(int id) throws IOException {
+      try {
+        getSchemaByIdFromRegistry(id, null);
+        return true;
+      } catch (RestClientException e) {
+        return e.getErrorCode() == SCHEMA_NOT_FOUND;
+      }
     }
   }
 

@@ -51,6 +51,7 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
   private final SpecificDatumWriter<T> writer;
   private final ConcurrentHashMap<String, Integer> idByTopic = new ConcurrentHashMap<>();
   private final ConcurrentHashMap<Integer, Written<T>> writtenById = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<Integer, String> faultById = new ConcurrentHashMap<>();
 
   public RecordSerde(SchemaRegistry registry, Class<T> type) {
     this.registry = registry;
@@ -99,8 +100,8 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
   /**
    * Decodes a record.
    *
-   * @throws SerializationException if the bytes are not such a record, or the registry does not
-   *     know their schema
+   * @throws SerializationException if the bytes are not such a record, or the registry has no
+   *     usable schema for them
    * @throws SchemaRegistry.RegistryException if the registry does not answer
    */
   @Override
@@ -137,8 +138,13 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
   }
 
   private Written<T> written(int id) {
+    if (faultById.containsKey(id)) {
+      throw new SerializationException(faultById.get(id));
+    }
     try {
       return writtenById.computeIfAbsent(id, this::usable);
+    } catch (SchemaRegistry.UnusableSchemaException e) {
+      throw new SerializationException("unreadable, because " + e.getMessage(), e);
     } catch (SchemaRegistry.UnknownSchemaException e) {
       throw new SerializationException("schema id " + id + " is not in the registry", e);
     }
@@ -154,8 +160,9 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
           SpecificData.getForSchema(schema)
               .getFastReaderBuilder()
               .createDatumReader(written, schema));
-    } catch (IOException | AvroRuntimeException e) {
-      throw new SerializationException("unreadable, because " + e.getMessage(), e);
+    } catch (IOException | RuntimeException e) {
+      faultById.put(id, "unreadable, because " + e.getMessage());
+      throw new SerializationException(faultById.get(id), e);
     }
   }
 

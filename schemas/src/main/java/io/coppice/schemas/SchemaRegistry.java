@@ -32,7 +32,7 @@ public interface SchemaRegistry {
   /**
    * Returns the schema with an id.
    *
-   * @throws UnknownSchemaException if the registry has no such id
+   * @throws UnknownSchemaException if the registry has no usable schema with this id
    * @throws RegistryException if the registry does not answer
    */
   Schema schemaOf(int id);
@@ -41,9 +41,16 @@ public interface SchemaRegistry {
    * The registry has no schema with this id. So the record is wrong, and trying again will not
    * help.
    */
-  final class UnknownSchemaException extends RuntimeException {
+  class UnknownSchemaException extends RuntimeException {
     public UnknownSchemaException(String message, Throwable cause) {
       super(message, cause);
+    }
+  }
+
+  /** The id belongs to a schema that we cannot use, such as Protobuf. The message is one clause. */
+  final class UnusableSchemaException extends UnknownSchemaException {
+    public UnusableSchemaException(String reason) {
+      super(reason, null);
     }
   }
 

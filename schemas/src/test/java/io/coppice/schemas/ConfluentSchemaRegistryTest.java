@@ -14,6 +14,7 @@ import java.net.InetSocketAddress;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.avro.Schema;
+import org.apache.kafka.common.errors.SerializationException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -170,6 +171,70 @@ class ConfluentSchemaRegistryTest {
     Schema own = Schema.create(Schema.Type.LONG);
 
     assertThat(registry.schemaOf(registry.idOf("own", own))).isEqualTo(own);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          200 | {"schemaType": "PROTOBUF", "schema": "message M {}"}         | is PROTOBUF, not Avro
+          200 | {"schemaType": "JSON", "schema": "{}"}                       | is JSON, not Avro
+          200 | {"schema": "{"}                                              | is not valid Avro
+          200 | {"schema": "\\"Undefined\\""}                                | is not valid Avro
+          200 | {"schema": "\\"A\\"", "references": [{"name": "A"}]}         | has references
+          200 | {"schema": "{\\"type\\":\\"array\\",\\"items\\":\\"null\\"}"} | take no bytes
+          403 | {"error_code": 40301, "message": "User is denied"}           | id 7 with HTTP 403
+          500 | {"error_code": 50001, "message": "Cannot convert"}           | id 7 with HTTP 500
+          """)
+  void blamesRecordsForAnUnusableSchemaWithFewRequests(int status, String text, String reason) {
+    serve("[\"runs-value\"]", Integer.MAX_VALUE);
+    AtomicInteger requests = new AtomicInteger();
+    server.createContext(
+        "/schemas/ids/7",
+        exchange -> {
+          requests.incrementAndGet();
+          answer(exchange, status, text);
+        });
+    var serde = new RecordSerde<>(registry(), AgentJoined.class);
+
+    for (int record = 0; record < 100; record++) {
+      assertThatExceptionOfType(SerializationException.class)
+          .isThrownBy(() -> serde.deserialize("agents", new byte[] {0, 0, 0, 0, 7}))
+          .withMessageContaining(reason);
+    }
+    assertThat(requests).hasValueBetween(1, 3);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/schemas, 403", "/schemas, 500", "/schemas/ids/7, 401", "/schemas/ids/7, 503"})
+  void neverBlamesARecordForAnOutageOrAFailedLogin(String path, int status) {
+    body = "{\"error_code\": 40403, \"message\": \"Schema not found\"}";
+    server.createContext(path, exchange -> answer(exchange, status, "No."));
+
+    assertThatExceptionOfType(RegistryException.class).isThrownBy(() -> registry().schemaOf(7));
+  }
+
+  @Test
+  void oneErrorDoesNotMakeASchemaUnusable() {
+    serve("[\"runs-value\"]", 1);
+    server.createContext(
+        "/schemas/ids/7",
+        exchange -> {
+          server.removeContext("/schemas/ids/7");
+          answer(exchange, 500, "Busy.");
+        });
+
+    assertThat(registry().schemaOf(7)).isEqualTo(Schema.create(Schema.Type.INT));
+  }
+
+  @Test
+  void negativeIdsAreUnknownWhateverTheRegistryMakesOfThem() {
+    body = "Not found";
+
+    assertThatExceptionOfType(UnknownSchemaException.class)
+        .isThrownBy(() -> registry().schemaOf(-1));
   }
 
   /** Counts the requests for schemas, and has a schema from one of them on. */

@@ -11,6 +11,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;
+import io.coppice.schemas.SchemaRegistry.UnusableSchemaException;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.WrittenSchema;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -339,6 +340,8 @@ public final class RelayServer implements Service {
   private String schemaOf(String id) {
     try {
       return registry.schemaOf((int) Request.number(id, Integer.MAX_VALUE)).toString();
+    } catch (UnusableSchemaException e) {
+      throw Refusal.of(422, "%s", e.getMessage());
     } catch (UnknownSchemaException e) {
       throw Refusal.of(404, "The registry has no schema %s.", id);
     }

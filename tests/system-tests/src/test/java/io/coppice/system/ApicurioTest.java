@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.RunDefinition;
@@ -16,6 +17,15 @@ import io.coppice.serving.Stays;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.FreePorts;
+import io.coppice.testing.Repository;
+import io.coppice.testing.Tools;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,6 +42,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.SerializationException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.Deserializer;
 import org.apache.kafka.common.serialization.Serializer;
@@ -42,6 +53,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Coppice with Apicurio Registry, and with Confluent's own Avro serializer and deserializer. */
 @Tag("slow")
@@ -117,6 +130,31 @@ class ApicurioTest {
     for (int id : new int[] {Integer.MIN_VALUE, -1, 0, 987_654, Integer.MAX_VALUE}) {
       assertThatThrownBy(() -> registry.schemaOf(id))
           .isInstanceOf(SchemaRegistry.UnknownSchemaException.class);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {"PROTOBUF | syntax = 'proto3'; message Stay { double crp = 1; }", "JSON | {}"})
+  void recordsWithSchemasOfOtherFormatsAreUndecodable(String type, String schema) throws Exception {
+    ObjectMapper json = new ObjectMapper();
+    String body =
+        json.writeValueAsString(Map.of("schemaType", type, "schema", schema.replace('\'', '"')));
+    HttpRequest request =
+        HttpRequest.newBuilder(
+                URI.create(cluster.config().registryUrl() + "/subjects/" + type + "/versions"))
+            .header("Content-Type", "application/json")
+            .POST(BodyPublishers.ofString(body))
+            .build();
+    try (HttpClient http = HttpClient.newHttpClient()) {
+      String answer = http.send(request, BodyHandlers.ofString()).body();
+      int id = json.readTree(answer).required("id").asInt();
+      byte[] record = ByteBuffer.allocate(5).putInt(1, id).array();
+
+      assertThatThrownBy(() -> cluster.serdes().agents.deserialize("agents", record))
+          .isInstanceOf(SerializationException.class)
+          .hasMessage("unreadable, because its schema is %s, not Avro", type);
     }
   }
 

@@ -196,10 +196,17 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   @Override
   public Schema schemaOf(int id) {
+    if (id < 0) {
+      throw new UnknownSchemaException("No schema has the id " + id + ".", null);
+    }
     try {
       return new Schema.Parser().parse(text(Request.get("/v1/schemas/" + id)));
     } catch (RelayException e) {
-      throw e.status() == 404 ? new UnknownSchemaException(e.getMessage(), e) : e;
+      throw switch (e.status()) {
+        case 404 -> new UnknownSchemaException(e.getMessage(), e);
+        case 422 -> new UnusableSchemaException(e.getMessage());
+        default -> e;
+      };
     }
   }
 }
