@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.coppice.common.HttpPort;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunDefinition;
@@ -77,6 +78,7 @@ import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.TransactionState;
+import org.apache.kafka.common.errors.SerializationException;
 import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -111,8 +113,12 @@ class RelayServerTest {
   }
 
   private static RelayServer start() {
+    return start(kafka);
+  }
+
+  private static RelayServer start(EventLog log) {
     Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort());
-    return new RelayServer(kafka, coalition.partners(), endpoint, new SimpleMeterRegistry());
+    return new RelayServer(log, coalition.partners(), endpoint, new SimpleMeterRegistry());
   }
 
   @AfterAll
@@ -392,6 +398,26 @@ class RelayServerTest {
         .hasMessageStartingWith("The operator's Coppice does not know your version");
     assertThat(registry.idOf(cluster.name(Topic.METRICS) + "-value", MetricEntry.SCHEMA$))
         .isPositive();
+  }
+
+  @Test
+  void recordsWithUnusableSchemaIdsAreUndecodableForPartners() throws Exception {
+    int port = FreePorts.next();
+    String protobuf = "{\"schemaType\": \"PROTOBUF\", \"schema\": \"\"}";
+    var config = new ClusterConfig(kafka.cluster().bootstrapServers(), "http://127.0.0.1:" + port);
+    relay.close();
+    try (var _ = new HttpPort("127.0.0.1", port, _ -> HttpPort.Answer.json(200, protobuf));
+        var _ = start(new EventLog(config, kafka.serdes()))) {
+      var serde = EventLog.of(join("reader").cluster()).serdes().metrics;
+
+      assertThatThrownBy(() -> serde.deserialize("metrics", new byte[] {0, 0, 0, 0, 7}))
+          .isInstanceOf(SerializationException.class)
+          .hasMessage("unreadable, because its schema is PROTOBUF, not Avro");
+      assertThatThrownBy(() -> serde.deserialize("metrics", new byte[] {0, -1, 0, 0, 0}))
+          .isInstanceOf(SerializationException.class);
+    } finally {
+      relay = start();
+    }
   }
 
   @Test
