@@ -263,6 +263,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
           }
           phase = Phase.WAITING_FOR_ROUND;
         }
+        progressed();
       }
       if (isOver() && unevaluated != null) {
         evaluate(unevaluated);

@@ -18,6 +18,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
@@ -137,11 +138,18 @@ public final class PruningService extends RunService {
               .poll(POLL)
               .forEach(record -> take(LogReader.Entry.of(Topic.RUNS, record), partitions));
           metrics.forgetAllBut(activeRunIds());
+          if (ready && consumer.assignment().stream().allMatch(this::isRead)) {
+            progressed();
+          }
         }
       } finally {
         ready = false;
         forget(runs());
       }
+    }
+
+    private boolean isRead(TopicPartition partition) {
+      return consumer.currentLag(partition).equals(OptionalLong.of(0));
     }
 
     @Override

@@ -1,10 +1,13 @@
 package io.coppice.service;
 
+import io.coppice.common.Backoff;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.RunContext;
 import io.micrometer.core.instrument.Counter;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -12,17 +15,25 @@ import org.slf4j.LoggerFactory;
 /**
  * A thread that restarts its work after a failure, until the work ends by itself or is stopped.
  * What is left to do follows from the log, so starting over is always safe.
+ *
+ * <p>The pauses grow. From the second failure in a row, the worker reports a fault until its work
+ * makes progress.
  */
 public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(RestartingWorker.class);
-  private static final Duration PAUSE = Duration.ofSeconds(2);
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   /** One attempt. */
   public abstract static class Work implements Runnable {
 
     protected volatile boolean stopped;
+    private volatile Runnable onProgress = () -> {};
+
+    /** Call this when all that was due is done, so that the earlier failures are over. */
+    protected final void progressed() {
+      onProgress.run();
+    }
 
     /** Makes {@link #run} return soon. */
     public void stop() {
@@ -39,9 +50,10 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
   private final Supplier<RunContext> context;
   private final Supplier<W> attempts;
   private final Counter failures;
+  private final Backoff backoff = new Backoff();
+  private final CountDownLatch stopping = new CountDownLatch(1);
   private volatile W current;
   private volatile String fault;
-  private volatile boolean stopped;
 
   /**
    * @param name of the thread, and in log lines
@@ -64,9 +76,10 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
   private void supervise() {
     try (RunContext _ = context.get()) {
       boolean done = false;
-      while (!done && !stopped) {
+      while (!done && !isStopped()) {
         done = attempt();
       }
+      fault = null;
     }
   }
 
@@ -74,30 +87,39 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
   private boolean attempt() {
     try {
       current = attempts.get();
-      if (!stopped) {
+      ((Work) current).onProgress = backoff::reset;
+      if (!isStopped()) {
         current.run();
       }
       return true;
     } catch (RuntimeException | Error e) {
-      if (stopped) {
+      if (isStopped()) {
         LOG.debug("{} failed while stopping", thread.getName(), e);
         return true;
       }
       failures.increment();
+      boolean isRepeated = backoff.isFailing();
+      Duration pause = backoff.nextPause();
       fault = thread.getName() + ": " + UserError.sentence(e);
       LOG.error("{} failed and starts over: {}", thread.getName(), e.getMessage(), e);
-      pause();
-      fault = null;
+      pause(pause);
+      if (!isRepeated) {
+        fault = null;
+      }
       return false;
     }
   }
 
-  private void pause() {
+  private void pause(Duration pause) {
     try {
-      Thread.sleep(PAUSE);
+      var _ = stopping.await(pause.toMillis(), TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
-      stopped = true;
+      stopping.countDown();
     }
+  }
+
+  private boolean isStopped() {
+    return stopping.getCount() == 0;
   }
 
   /** The newest attempt; empty before the first. */
@@ -107,7 +129,9 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
 
   /** Why the last attempt failed, in one sentence; empty while the work is being done. */
   public Optional<String> fault() {
-    return current().flatMap(Work::refusal).or(() -> Optional.ofNullable(fault));
+    return current()
+        .flatMap(Work::refusal)
+        .or(() -> Optional.ofNullable(fault).filter(_ -> backoff.isFailing()));
   }
 
   /** Whether there is work left. */
@@ -122,7 +146,7 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
 
   /** Makes the work end soon; {@link #close} waits for it. */
   public final void stop() {
-    stopped = true;
+    stopping.countDown();
     current().ifPresent(Work::stop);
   }
 

@@ -196,6 +196,7 @@ public abstract class RunService implements Service {
           reader.poll(POLL).forEach(entry -> take(entry, partitions));
           if (reader.hasReachedEnd()) {
             polled();
+            progressed();
           }
         }
       }

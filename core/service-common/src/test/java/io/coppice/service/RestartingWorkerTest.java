@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.MDC;
@@ -47,6 +48,48 @@ class RestartingWorkerTest {
     @Override
     public void stop() {
       released.countDown();
+    }
+  }
+
+  /** Fails twice. The third attempt makes progress when it is told to. */
+  private static final class Stuck extends RestartingWorker.Work {
+
+    private final List<Long> starts;
+
+    private Stuck(List<Long> starts) {
+      this.starts = starts;
+    }
+
+    @Override
+    public void run() {
+      starts.add(System.nanoTime());
+      if (starts.size() <= 2) {
+        throw new IllegalStateException("The disk is full.");
+      }
+      while (!stopped) {
+        LockSupport.parkNanos(1_000_000);
+      }
+    }
+
+    void succeed() {
+      progressed();
+    }
+  }
+
+  @Test
+  void repeatedFailuresPauseLongerAndStayAFaultUntilThereIsProgress() throws Exception {
+    List<Long> starts = new CopyOnWriteArrayList<>();
+    try (var restarting =
+        new RestartingWorker<>("keeper", () -> null, () -> new Stuck(starts), failures)) {
+      restarting.start();
+      while (starts.size() < 3) {
+        Thread.sleep(10);
+      }
+
+      assertThat(starts.get(2) - starts.get(1)).isGreaterThan(1_999_000_000L);
+      assertThat(restarting.fault()).contains("keeper: The disk is full.");
+      restarting.current().orElseThrow().succeed();
+      assertThat(restarting.fault()).isEmpty();
     }
   }
 

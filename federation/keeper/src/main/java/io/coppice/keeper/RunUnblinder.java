@@ -138,6 +138,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
         if (follower.hasReadHistory() && !follower.state().isOver()) {
           act();
           tellOperator();
+          progressed();
         }
       }
       if (isFinished()) {

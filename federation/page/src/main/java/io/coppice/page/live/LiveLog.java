@@ -106,6 +106,7 @@ public final class LiveLog implements AutoCloseable {
                   ? 1
                   : (double) entries / (entries + Math.max(1, reader.lag())));
           if (reader.hasReachedEnd() && reader.lag() == 0) {
+            progressed();
             LockSupport.parkNanos(POLL.toNanos()); // otherwise each record would cost a request
           }
         }
