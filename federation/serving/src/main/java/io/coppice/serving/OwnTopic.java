@@ -18,7 +18,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
@@ -69,12 +71,17 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
   }
 
   /**
-   * Returns the number of partitions.
+   * @param id tells a topic from an earlier one with the same name; zero if it was just created
+   */
+  record Description(Uuid id, int partitions) {}
+
+  /**
+   * Asks the brokers for the topic.
    *
    * @param created partitions with which a missing topic is created; empty if it must exist
    * @throws UserError if the brokers refuse or do not answer
    */
-  int partitions(Optional<Integer> created, PrintWriter err) throws InterruptedException {
+  Description describe(Optional<Integer> created, PrintWriter err) throws InterruptedException {
     try (Admin admin = Admin.create(cluster().admin(ANSWER_MILLIS))) {
       Set<String> topics = admin.listTopics().names().get();
       if (created.isPresent()
@@ -89,15 +96,10 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
       if (created.isPresent() && !topics.contains(name)) {
         admin.createTopics(List.of(new NewTopic(name, created, Optional.empty()))).all().get();
         err.printf("Created the topic %s.%n", name);
-        return created.get();
+        return new Description(Uuid.ZERO_UUID, created.get());
       }
-      return admin
-          .describeTopics(List.of(name))
-          .allTopicNames()
-          .get()
-          .get(name)
-          .partitions()
-          .size();
+      TopicDescription found = admin.describeTopics(List.of(name)).allTopicNames().get().get(name);
+      return new Description(found.topicId(), found.partitions().size());
     } catch (ExecutionException | KafkaException e) {
       throw switch (Failures.root(e)) {
         case TopicExistsException _, UnknownTopicOrPartitionException _ ->

@@ -1,7 +1,9 @@
 package io.coppice.serving;
 
 import static io.coppice.learning.data.table.TextRecords.HEADER;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.Backoff;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.learning.data.DataFormatException;
@@ -12,6 +14,8 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
+import io.coppice.schemas.SchemaRegistry.UnusableSchemaException;
+import io.coppice.schemas.WrittenSchema;
 import io.coppice.service.StopSignal;
 import io.coppice.serving.RecordPredictor.Answer;
 import java.io.IOException;
@@ -29,6 +33,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.apache.avro.Schema;
 import org.apache.avro.generic.GenericDatumReader;
 import org.apache.avro.generic.GenericRecord;
 import org.apache.avro.io.DecoderFactory;
@@ -39,11 +44,14 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -51,12 +59,13 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * Answers the records of one topic in another one, exactly once.
  *
  * <p>Answers and the offsets of their records are committed in one transaction, which the consumer
- * group fences (KIP-447). After any failure, new clients resume at the committed offsets.
+ * group fences (KIP-447). After any failure, new clients resume at the committed offsets. If those
+ * are lost or went back, the {@link AnswerHistory} tells which records to skip.
  */
 public final class TopicPrediction implements ConsumerRebalanceListener {
 
   private static final Duration POLL = Duration.ofMillis(200);
-  private static final Duration PAUSE = Duration.ofSeconds(1);
+  private static final Duration CLOSING = Duration.ofSeconds(1);
 
   /** A consumer does not report that its brokers are gone, so an idle one asks this often. */
   private static final Duration PROBE = Duration.ofSeconds(10);
@@ -70,27 +79,52 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   /** If a topic starts with so many records in another format, an option is wrong. */
   private static final int SUSPICIOUS = 10;
 
-  /** An answer that the brokers refuse would stop all others. */
-  private static final int MAX_BYTES = 100_000;
+  /** A larger answer does not repeat the fields of its record. */
+  private static final int MAX_COPIED_BYTES = 100_000;
+
+  /** If the output topic refuses even answers of this size, no record is to blame. */
+  private static final int SMALL_BYTES = 500;
+
+  /** The most bytes that the two lengths of a header take. */
+  private static final int HEADER_OVERHEAD = 10;
+
+  /** A parsed row needs many times its size in memory. */
+  private static final int MAX_ROW_BYTES = 2_000_000;
 
   /**
    * @param resumeAt records before this offset are answered, and only refill the windows
    */
   private record Partition(RowWindows windows, long resumeAt) {}
 
+  /**
+   * @param bytes of key, value and headers
+   */
+  private record Reply(Answer answer, ProducerRecord<byte[], byte[]> record, int bytes) {}
+
   private final RecordPredictor predictor;
   private final OwnTopic input;
   private final OwnTopic output;
   private final String group;
   private final Optional<SchemaRegistry> registry;
+  private final UUID instance = UUID.randomUUID();
+  private final Backoff backoff = new Backoff();
   private final Map<Integer, GenericDatumReader<GenericRecord>> schemas = new HashMap<>();
+  private final Map<Integer, String> schemaFaults = new HashMap<>();
   private final Map<TopicPartition, Partition> owned = new HashMap<>();
   private KafkaConsumer<byte[], byte[]> consumer;
-  private int inputPartitions;
+  private OwnTopic.Description source;
   private int outputPartitions;
-  private int withoutRegistry;
   private boolean hasRead;
   private boolean hasCommits;
+
+  /** An answer that is refused stops all others. This is just below Kafka's default limit. */
+  private int maxReplyBytes = 1_000_000;
+
+  /** The largest reply of the last transaction. */
+  private int sentBytes;
+
+  /** Whether the output topic has refused an answer without a key, as compacted topics do. */
+  private boolean needsKeys;
 
   /**
    * @throws UserError unless these are two topics of the same brokers
@@ -122,11 +156,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
    */
   public void run(StopSignal stop) throws Exception {
     predictor.metrics.setFault(Optional.of("Connecting to " + input.brokers() + "."));
-    inputPartitions =
-        stop.untilThere(predictor.err, () -> input.partitions(Optional.empty(), predictor.err));
+    source = stop.untilThere(predictor.err, () -> input.describe(Optional.empty(), predictor.err));
+    Optional<Integer> wanted = Optional.of(source.partitions());
     outputPartitions =
-        stop.untilThere(
-            predictor.err, () -> output.partitions(Optional.of(inputPartitions), predictor.err));
+        stop.untilThere(predictor.err, () -> output.describe(wanted, predictor.err)).partitions();
     predictor.metrics.setFault(Optional.empty());
     predictor.err.printf(
         "Answering the topic %s in %s, as a member of the consumer group %s. Ctrl-C ends it.%n",
@@ -135,7 +168,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       try {
         serve(stop);
       } catch (KafkaException | RegistryException e) {
-        if (isLasting(e)) {
+        if (!adaptsTo(Failures.root(e)) && isLasting(e)) {
           throw output.refusal(e);
         }
         String why = UserError.sentence(e instanceof KafkaException ? Failures.root(e) : e);
@@ -145,8 +178,21 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
                   "answers-paused", "Answers are paused, but no record is lost. " + why));
         }
       }
-    } while (!stop.await(PAUSE));
+    } while (!stop.await(backoff.nextPause()));
     predictor.checkDrift();
+  }
+
+  /** Learns the output topic's limits from a refusal. Returns whether a retry can succeed. */
+  private boolean adaptsTo(Throwable refusal) {
+    if (refusal instanceof RecordTooLargeException && sentBytes > SMALL_BYTES) {
+      maxReplyBytes = Math.max(SMALL_BYTES, Math.min(maxReplyBytes, sentBytes) / 2);
+      return true;
+    }
+    if (refusal instanceof InvalidRecordException && !needsKeys) {
+      needsKeys = true;
+      return true;
+    }
+    return false;
   }
 
   /** Kafka counts missing rights and wrong passwords as an invalid configuration. */
@@ -170,22 +216,33 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       while (!stop.isGiven()) {
         ConsumerRecords<byte[], byte[]> records = member.poll(POLL);
         predictor.current.refresh();
+        boolean hasProgressed = true;
         if (!records.isEmpty()) {
-          answer(records, producer);
+          hasProgressed = answer(records, producer);
         } else if (System.nanoTime() - heardAt > PROBE.toNanos()) {
-          member.listTopics(PROBE);
+          probe();
         } else {
           continue;
         }
         heardAt = System.nanoTime();
         predictor.metrics.setLag(
             owned.keySet().stream().mapToLong(own -> member.currentLag(own).orElse(0)).sum());
-        if (predictor.metrics.setFault(Optional.empty())) {
+        if (hasProgressed && predictor.metrics.setFault(Optional.empty())) {
+          backoff.reset();
           predictor.err.println("Answering again.");
         }
       }
     } finally {
-      producer.close(PAUSE); // aborts an open transaction
+      producer.close(CLOSING); // aborts an open transaction
+    }
+  }
+
+  /** Throws if the brokers do not answer. */
+  private void probe() {
+    if (owned.isEmpty()) {
+      consumer.committed(Set.of(new TopicPartition(input.name(), 0)), PROBE);
+    } else {
+      consumer.endOffsets(owned.keySet(), PROBE);
     }
   }
 
@@ -201,8 +258,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
                 1 << 17));
     // Instances share their properties, and equal ids would fence each other.
     settings.put(
-        "transactional.id",
-        settings.getOrDefault("transactional.id", group) + "-" + UUID.randomUUID());
+        "transactional.id", settings.getOrDefault("transactional.id", group) + "-" + instance);
     return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
   }
 
@@ -227,11 +283,25 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
     Map<TopicPartition, OffsetAndMetadata> commits = consumer.committed(Set.copyOf(partitions));
+    Map<TopicPartition, Long> answered = answered(partitions);
     for (TopicPartition partition : partitions) {
       OffsetAndMetadata commit = commits.get(partition);
+      long resumeAt = commit == null ? 0 : commit.offset();
+      if (answered.getOrDefault(partition, 0L) > resumeAt) {
+        resumeAt = answered.get(partition);
+        predictor.err.println(
+            Diagnostic.warning(
+                "offsets-lost",
+                "The offsets of the group %s were lost or reset. The records of %s before offset %d"
+                    + " are skipped, because they have answers. To answer them again, choose another"
+                    + " group.id.",
+                group,
+                partition,
+                resumeAt));
+      }
       boolean replays = commit != null && commit.metadata().matches("\\d{1,18}");
-      owned.put(partition, new Partition(predictor.newWindows(), replays ? commit.offset() : 0));
-      hasCommits |= commit != null;
+      owned.put(partition, new Partition(predictor.newWindows(), resumeAt));
+      hasCommits |= commit != null || resumeAt > 0;
       if (replays) { // retention may have deleted that row
         long first = consumer.beginningOffsets(List.of(partition)).get(partition);
         consumer.seek(
@@ -243,6 +313,29 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     }
   }
 
+  /** The offset after the last answered record of each partition, as far as it can be found. */
+  private Map<TopicPartition, Long> answered(Collection<TopicPartition> partitions) {
+    Map<TopicPartition, Long> answered = new HashMap<>();
+    try (AnswerHistory history = new AnswerHistory(output)) {
+      for (TopicPartition partition : partitions) {
+        int number = partition.partition();
+        var target = new TopicPartition(output.name(), number % outputPartitions);
+        answered.put(partition, history.answered(target, sourcePrefix(number)));
+      }
+    } catch (TopicAuthorizationException _) {
+      predictor.tellOnce(
+          Diagnostic.warning(
+              "answers-unreadable",
+              "Without the right to read %s, records are answered twice if the group's offsets are lost.",
+              output.name()));
+    }
+    return answered;
+  }
+
+  private String sourcePrefix(int partition) {
+    return group + "/" + source.id() + "/" + partition + "/";
+  }
+
   private boolean skipsOldRecords() {
     return !input.config().kafka().getOrDefault("auto.offset.reset", "earliest").equals("earliest");
   }
@@ -252,18 +345,17 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     partitions.forEach(owned::remove);
   }
 
-  private void answer(
+  /** Returns false if all the records had an answer already. */
+  private boolean answer(
       ConsumerRecords<byte[], byte[]> records, KafkaProducer<byte[], byte[]> producer)
       throws IOException {
-    List<Answer> answers = new ArrayList<>();
-    List<ProducerRecord<byte[], byte[]>> replies = new ArrayList<>();
+    List<Reply> replies = new ArrayList<>();
     Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
     for (TopicPartition id : records.partitions()) {
       Partition partition = owned.get(id);
       for (ConsumerRecord<byte[], byte[]> record : records.records(id)) {
         Answer answer = answer(record, partition.windows);
         if (record.offset() >= partition.resumeAt) {
-          answers.add(answer);
           replies.add(reply(record, answer));
         }
       }
@@ -273,6 +365,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         offsets.put(id, new OffsetAndMetadata(next, oldest == next ? "" : "" + oldest));
       }
     }
+    List<Answer> answers = replies.stream().map(Reply::answer).toList();
     if (!hasCommits
         && answers.size() >= SUSPICIOUS
         && answers.stream().allMatch(Answer::isForeign)) {
@@ -281,14 +374,16 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
               + " skip old records, write auto.offset.reset=latest in the file of --kafka-config.",
           answers.size(), input.name(), answers.getFirst().prediction().warnings().getFirst());
     }
+    sentBytes = replies.stream().mapToInt(Reply::bytes).max().orElse(0);
     producer.beginTransaction();
-    for (ProducerRecord<byte[], byte[]> reply : replies) {
-      var _ = producer.send(reply); // the commit reports a failure
+    for (Reply reply : replies) {
+      var _ = producer.send(reply.record); // the commit reports a failure
     }
     producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
     producer.commitTransaction();
     hasCommits = true;
     answers.forEach(answer -> predictor.metrics.add(answer.prediction()));
+    return !offsets.isEmpty();
   }
 
   private Answer answer(ConsumerRecord<byte[], byte[]> record, RowWindows windows) {
@@ -301,6 +396,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       if (window == 0) {
         return new Answer(Map.of(), predictor.current.model().predict(value), false);
       }
+      if (value.length > MAX_ROW_BYTES) {
+        throw new DataFormatException("is larger than 2 MB");
+      }
       Map<String, Object> fields =
           value[0] == 0 && value.length >= HEADER
               ? TextRecords.framedJson(value).orElseGet(() -> avro(value))
@@ -308,26 +406,34 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       hasRead = true;
       Optional<String> key =
           record.key() == null
-              ? Optional.of("").filter(_ -> inputPartitions == 1)
+              ? Optional.of("").filter(_ -> source.partitions() == 1)
               : Optional.of(window == 1 ? "" : Arrays.toString(record.key()));
       return predictor.answer(fields, windows, key, record.offset());
     } catch (DataFormatException e) {
-      predictor.tellOnce(
-          Diagnostic.warning(
-              "broken-record",
-              "The record at offset %d of %s-%d gets no prediction: %s. Further such records are only marked.",
-              record.offset(),
-              record.topic(),
-              record.partition(),
-              e.getMessage()));
-      return Answer.broken(e.getMessage());
+      return reject(record, e.getMessage());
+    } catch (RegistryException | UserError e) {
+      throw e; // the record is not at fault, so it waits
+    } catch (RuntimeException | StackOverflowError e) {
+      return reject(record, "has caused an unexpected " + e.getClass().getSimpleName());
     }
+  }
+
+  private Answer reject(ConsumerRecord<byte[], byte[]> record, String reason) {
+    predictor.tellOnce(
+        Diagnostic.warning(
+            "broken-record",
+            "The record at offset %d of %s-%d gets no prediction: %s. Further such records are only marked.",
+            record.offset(),
+            record.topic(),
+            record.partition(),
+            reason));
+    return Answer.broken(reason);
   }
 
   private Map<String, Object> avro(byte[] value) {
     if (registry.isEmpty()) {
       String why = "looks like Avro, which needs schema.registry.url in the file of --kafka-config";
-      if (!hasRead && (!hasCommits || ++withoutRegistry >= SUSPICIOUS)) {
+      if (!hasRead && !hasCommits) {
         throw UserError.badInput("The topic %s %s. No record is lost.", input.name(), why);
       }
       throw new DataFormatException(why);
@@ -336,20 +442,51 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     try {
       GenericRecord record =
           schemas
-              .computeIfAbsent(id, _ -> new GenericDatumReader<>(registry.get().schemaOf(id)))
+              .computeIfAbsent(id, this::newReader)
               .read(
                   null,
                   DecoderFactory.get().binaryDecoder(value, HEADER, value.length - HEADER, null));
       return AvroRows.cells(record);
     } catch (RegistryException e) {
-      throw e; // the record is not at fault, so it waits
+      throw e;
+    } catch (UnusableSchemaException e) {
+      throw new DataFormatException(e, "is unreadable, because %s", e.getMessage());
     } catch (IOException | RuntimeException e) {
       throw new DataFormatException(e, "is not an Avro record of the registry's schema %d", id);
     }
   }
 
+  /** Anybody who may write records can register a schema that takes hours to read. */
+  private GenericDatumReader<GenericRecord> newReader(int id) {
+    if (!schemaFaults.containsKey(id)) {
+      Schema schema = registry.orElseThrow().schemaOf(id);
+      try {
+        WrittenSchema.check(schema);
+        return new GenericDatumReader<>(schema);
+      } catch (IOException e) {
+        schemaFaults.put(id, e.getMessage());
+      }
+    }
+    throw new UnusableSchemaException(schemaFaults.get(id));
+  }
+
+  /** Shortens an answer until the output topic takes it. */
+  private Reply reply(ConsumerRecord<byte[], byte[]> record, Answer answer) throws IOException {
+    Reply reply = reply(record, answer, record.key(), record.headers());
+    if (reply.bytes > Math.min(MAX_COPIED_BYTES, maxReplyBytes) && !answer.copied().isEmpty()) {
+      predictor.tellOnce(
+          Diagnostic.warning("large-record", "Large records get answers without their fields."));
+      return reply(record, new Answer(Map.of(), answer.prediction(), false));
+    }
+    if (reply.bytes > maxReplyBytes) {
+      return reply(record, reject(record, "its answer is too large"), null, List.of());
+    }
+    return reply;
+  }
+
   /** Answers to one partition go to one partition, so they keep their order. */
-  private ProducerRecord<byte[], byte[]> reply(ConsumerRecord<byte[], byte[]> record, Answer answer)
+  private Reply reply(
+      ConsumerRecord<byte[], byte[]> record, Answer answer, byte[] key, Iterable<Header> headers)
       throws IOException {
     Map<String, Object> place = new LinkedHashMap<>();
     place.put("partition", record.partition());
@@ -358,13 +495,22 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     byte[] json =
         PredictionWriter.json(
             PredictionWriter.row(place, answer, model.data(), Optional.of(model.name())));
-    if (json.length > MAX_BYTES && !answer.copied().isEmpty()) {
-      predictor.tellOnce(
-          Diagnostic.warning(
-              "large-record", "Records above 100 kB get answers without their fields."));
-      return reply(record, new Answer(Map.of(), answer.prediction(), false));
+    byte[] origin = (sourcePrefix(record.partition()) + record.offset()).getBytes(UTF_8);
+    List<Header> copied = new ArrayList<>();
+    int bytes = json.length + (key == null ? 0 : key.length);
+    for (Header header : headers) {
+      copied.add(header);
+      bytes += HEADER_OVERHEAD + header.key().getBytes(UTF_8).length;
+      bytes += header.value() == null ? 0 : header.value().length;
     }
-    return new ProducerRecord<>(
-        output.name(), record.partition() % outputPartitions, record.key(), json, record.headers());
+    var reply =
+        new ProducerRecord<>(
+            output.name(),
+            record.partition() % outputPartitions,
+            key == null && needsKeys ? origin : key,
+            json,
+            copied);
+    reply.headers().add(AnswerHistory.HEADER, origin);
+    return new Reply(answer, reply, bytes);
   }
 }

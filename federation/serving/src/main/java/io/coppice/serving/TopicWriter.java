@@ -39,7 +39,7 @@ public final class TopicWriter extends Writer {
     this.topic = topic;
     this.key = key.getBytes(UTF_8);
     this.err = err;
-    topic.partitions(Optional.of(1), err);
+    topic.describe(Optional.of(1), err);
     Map<String, Object> settings =
         topic.settings(
             Map.of(

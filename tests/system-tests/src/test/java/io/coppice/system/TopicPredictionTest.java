@@ -27,6 +27,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
@@ -37,6 +38,7 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.TransactionState;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -56,6 +58,7 @@ import org.junit.jupiter.api.io.TempDir;
 class TopicPredictionTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();
+  private static final byte PROTOBUF_ID = 8;
   private static EmbeddedCluster cluster;
   private static String brokers;
   private static Admin admin;
@@ -103,11 +106,14 @@ class TopicPredictionTest {
   }
 
   private void createTopics(String name, int partitions) throws Exception {
-    List<String> both = List.of(name, name + "-out");
-    admin
-        .createTopics(both.stream().map(own -> new NewTopic(own, partitions, (short) 1)).toList())
-        .all()
-        .get();
+    createTopics(name, partitions, Map.of());
+  }
+
+  private void createTopics(String name, int partitions, Map<String, String> ofOutput)
+      throws Exception {
+    NewTopic input = new NewTopic(name, partitions, (short) 1);
+    NewTopic output = new NewTopic(name + "-out", partitions, (short) 1).configs(ofOutput);
+    admin.createTopics(List.of(input, output)).all().get();
     consumer.assign(
         IntStream.range(0, partitions)
             .mapToObj(p -> new TopicPartition(name + "-out", p))
@@ -295,16 +301,84 @@ class TopicPredictionTest {
             "has no value");
   }
 
+  @Test
+  void noRecordStopsTheAnswers() throws Exception {
+    Stays.write(partner.file("model.onnx"), "first", 1, 1);
+    createTopics("hostile", 1, Map.of("max.message.bytes", "20000", "cleanup.policy", "compact"));
+    String row = "{\"crp\":12,\"oxygen\":\"mask\"}";
+    String nested =
+        IntStream.range(0, 80_000)
+            .mapToObj(i -> "\"" + i + "\":1")
+            .collect(Collectors.joining(",", "{\"" + "k".repeat(49_000) + "\":{", "}}"));
+    send("hostile", "k", new byte[] {0, 0, 0, 0, PROTOBUF_ID});
+    send("hostile", "k", new byte[] {0, 0, 0, 0, 7, -2, -1, -1, -1, 7});
+    send("hostile", "k", nested);
+    send("hostile", "k".repeat(30_000), row);
+    send("hostile", null, row);
+    send("hostile", "k", row);
+    int port = FreePorts.next();
+    Files.writeString(
+        partner.file("own.properties"), "schema.registry.url=http://127.0.0.1:" + port);
+
+    try (var _ = registry(port, 7, Schema.createArray(Schema.create(Schema.Type.NULL)))) {
+      predict("hostile", "--http-port 0 --kafka-config own.properties").await("Answering again");
+      awaitAnswers(6);
+    }
+
+    assertThat(column("warning"))
+        .containsExactly(
+            "is unreadable, because its schema is PROTOBUF, not Avro",
+            "is unreadable, because its schema has a list whose elements take no bytes",
+            "has too many nested fields with long names",
+            "its answer is too large",
+            "null",
+            "null");
+    assertThat(column("offset")).containsExactly("0", "1", "2", "3", "4", "5");
+    assertThat(admin.listTransactions().all().get())
+        .filteredOn(one -> one.transactionalId().startsWith("coppice-predict.hostile"))
+        .hasSize(1);
+  }
+
+  @Test
+  void lostOffsetsDoNotRepeatAnswers() throws Exception {
+    Stays.write(partner.file("model.onnx"), "first", 1, 1);
+    createTopics("again", 1);
+    String group = "coppice-predict.again.again-out";
+    for (int sent = 1; sent <= 3; sent++) {
+      if (sent == 2) {
+        admin.deleteConsumerGroups(List.of(group)).all().get();
+      } else if (sent == 3) {
+        var reset = Map.of(new TopicPartition("again", 0), new OffsetAndMetadata(1));
+        admin.alterConsumerGroupOffsets(group, reset).all().get();
+      }
+      send("again", "k", "{\"crp\":12,\"oxygen\":\"mask\"}");
+      Command predict = predict("again", "--http-port 0");
+      awaitAnswers(sent);
+      predict.signal("TERM");
+      predict.await("Answered: ");
+
+      assertThat(predict.output().contains("were lost or reset")).isEqualTo(sent > 1);
+    }
+
+    while (read()) {}
+    assertThat(column("offset")).containsExactly("0", "1", "2");
+  }
+
   /** The embedded registry has only Coppice's own schemas. */
   private static HttpPort registry(int port, int id, Schema schema) throws IOException {
     return new HttpPort(
         "127.0.0.1",
         port,
-        request ->
-            request.getRequestURI().getPath().equals("/schemas/ids/" + id)
-                ? HttpPort.Answer.json(
-                    200, JSON.createObjectNode().put("schema", schema.toString()))
-                : HttpPort.Answer.json(404, JSON.createObjectNode().put("error_code", 40403)));
+        request -> {
+          String path = request.getRequestURI().getPath();
+          if (path.equals("/schemas/ids/" + PROTOBUF_ID)) {
+            return HttpPort.Answer.json(
+                200, JSON.createObjectNode().put("schemaType", "PROTOBUF").put("schema", ""));
+          }
+          return path.equals("/schemas/ids/" + id)
+              ? HttpPort.Answer.json(200, JSON.createObjectNode().put("schema", schema.toString()))
+              : HttpPort.Answer.json(404, JSON.createObjectNode().put("error_code", 40403));
+        });
   }
 
   @Test

@@ -34,6 +34,9 @@ public final class TextRecords {
   /** Bytes of a schema registry's header: a zero, and the schema's id. */
   public static final int HEADER = 1 + Integer.BYTES;
 
+  /** A nested field repeats the names around it, so a small record could fill the memory. */
+  private static final int MAX_TITLE_CHARS = 4_000_000;
+
   private final RowReader reader;
   private final Charset charset;
   private boolean isJson;
@@ -60,9 +63,21 @@ public final class TextRecords {
     if (!(tree instanceof ObjectNode object)) {
       throw new DataFormatException("is not a JSON object");
     }
+    if (titleChars(0, object) > MAX_TITLE_CHARS) {
+      throw new DataFormatException("has too many nested fields with long names");
+    }
     Map<String, Object> fields = new LinkedHashMap<>();
     JsonRows.flat("", object).forEach((title, value) -> fields.put(title, plain(value)));
     return fields;
+  }
+
+  /** The total length of the titles in a value, whose own title has this length. */
+  private static long titleChars(long own, JsonNode value) {
+    long chars = own;
+    for (Map.Entry<String, JsonNode> field : value.properties()) {
+      chars += titleChars(own + 1 + field.getKey().length(), field.getValue());
+    }
+    return chars;
   }
 
   /**
