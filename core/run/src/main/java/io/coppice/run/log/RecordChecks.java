@@ -7,9 +7,13 @@ import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.schemas.AgentAbsent;
+import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
@@ -19,6 +23,7 @@ import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
 import java.util.Optional;
 
@@ -35,12 +40,16 @@ import java.util.Optional;
  */
 public record RecordChecks(RunDefinition run, int shardPartitions) {
 
-  static void definition(Entry entry, RunDefinition found, int runPartitions)
+  static void definition(Entry entry, TrainingRun found, int runPartitions)
       throws UnfitRecordException {
-    throwIf(Fault.ofName("Run id", found.id()));
-    if (!found.id().equals(entry.key())
-        || entry.partition() != LogKeys.runPartition(found.id(), runPartitions)) {
-      throw misplaced(entry, "the definition of run " + found.id());
+    Optional<String> fault = DefinitionValidator.fault(found);
+    if (fault.isPresent()) {
+      throw new UnfitRecordException(Reason.MALFORMED, "%s", fault.get());
+    }
+    String id = found.getRunId();
+    throwIf(Fault.ofName("Run id", id));
+    if (!id.equals(entry.key()) || entry.partition() != LogKeys.runPartition(id, runPartitions)) {
+      throw misplaced(entry, "the definition of run " + id);
     }
   }
 
@@ -105,11 +114,30 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
 
   void submission(Entry entry, UpdateSubmitted submission) throws UnfitRecordException {
     isAt(entry, submission.getRunId(), run.id());
-    throwIf(Fault.ofName("Agent id", submission.getAgentId()));
+    checkSender(submission.getAgentId(), submission.getRound());
+  }
+
+  /** Readers keep records of future rounds, so they would keep those of impossible ones forever. */
+  private void checkSender(String agentId, int round) throws UnfitRecordException {
+    throwIf(Fault.ofName("Agent id", agentId));
+    if (round < RunDefinition.INITIAL_PRUNING_ROUND || round > run.lastRound()) {
+      throw new UnfitRecordException(
+          Reason.MALFORMED,
+          "The run has no round %d, which a record of agent %s names.",
+          round,
+          agentId);
+    }
   }
 
   void metric(Entry entry, MetricEntry metric) throws UnfitRecordException {
     isAt(entry, metric.getRunId(), run.id());
+    switch (metric.getEvent()) {
+      case AgentRound report -> checkSender(report.getAgentId(), report.getRound());
+      case AgentAbsent absent -> throwIf(Fault.ofName("Agent id", absent.getAgentId()));
+      case InitialPruningProgress progress ->
+          throwIf(Fault.ofName("Agent id", progress.getAgentId()));
+      default -> {}
+    }
     if (metric.getEvent() instanceof RoundEvaluated evaluated
         && (evaluated.getSamples() < 1
             || evaluated.getRound() < RunDefinition.INITIAL_PRUNING_ROUND

@@ -6,7 +6,6 @@ import io.coppice.run.ledger.OutOfOrderException;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.LogSerdes;
@@ -113,16 +112,22 @@ public final class RunRecords {
   private <T extends SpecificRecord> Optional<T> read(
       Entry entry, RecordSerde<T> serde, Check<T> check) {
     try {
-      T record = decode(entry, serde);
-      check.check(record);
-      return Optional.of(record);
+      return Optional.of(checked(decode(entry, serde), check));
     } catch (UnfitRecordException e) {
       ignored.ignored(ignored(entry, e));
       return Optional.empty();
+    }
+  }
+
+  /** Checks use neither disk nor network, so any failure is caused by the record. */
+  private static <T> T checked(T record, Check<T> check) throws UnfitRecordException {
+    try {
+      check.check(record);
+      return record;
     } catch (OutOfOrderException e) {
-      ignored.ignored(
-          ignored(entry, new UnfitRecordException(Reason.OUT_OF_ORDER, "%s", e.getMessage())));
-      return Optional.empty();
+      throw new UnfitRecordException(Reason.OUT_OF_ORDER, "%s", e.getMessage());
+    } catch (RuntimeException | StackOverflowError e) {
+      throw new UnfitRecordException(Reason.MALFORMED, "Its check has failed with %s.", e);
     }
   }
 
@@ -152,21 +157,14 @@ public final class RunRecords {
   public static Optional<RunDefinition> definition(
       Entry entry, LogSerdes serdes, int runPartitions, IgnoredRecord.Listener ignored) {
     try {
-      RunDefinition found = followed(entry, serdes);
-      RecordChecks.definition(entry, found, runPartitions);
-      return Optional.of(found);
+      TrainingRun run =
+          checked(
+              decode(entry, serdes.runs),
+              found -> RecordChecks.definition(entry, found, runPartitions));
+      return Optional.of(RunDefinition.of(run, entry.timestamp()));
     } catch (UnfitRecordException e) {
       ignored.ignored(ignored(entry, e));
       return Optional.empty();
     }
-  }
-
-  private static RunDefinition followed(Entry entry, LogSerdes serdes) throws UnfitRecordException {
-    TrainingRun run = decode(entry, serdes.runs);
-    Optional<String> fault = DefinitionValidator.fault(run);
-    if (fault.isPresent()) {
-      throw new UnfitRecordException(Reason.MALFORMED, "%s", fault.get());
-    }
-    return RunDefinition.of(run, entry.timestamp());
   }
 }

@@ -247,9 +247,14 @@ public final class ModelFold {
   /** Adds a submission, admitted or not. Only needed with {@link FoldDetail#DECISIONS}. */
   public void onSubmission(UpdateSubmitted submission) {
     if (submission.getRound() >= nextRound && submission.getRound() <= run.lastRound()) {
+      // Anybody may write submissions, and a proposed mask may have megabytes.
+      boolean proposes = RunDefinition.isProposal(submission.getRound());
       submissions.put(
           ContentDigest.of(submission),
-          new Reported(submission.getRound(), submission.getProbe(), submission.getProposedMask()));
+          new Reported(
+              submission.getRound(),
+              submission.getProbe(),
+              proposes ? submission.getProposedMask() : null));
       if (!closed.isEmpty()) {
         advance();
       }

@@ -1,6 +1,7 @@
 package io.coppice.run.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.run.RunDefinition;
@@ -29,6 +30,7 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
+import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
@@ -43,6 +45,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.apache.avro.Schema;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -164,6 +167,39 @@ class RunRecordsTest {
   }
 
   @Test
+  void aRecordWhoseCheckFailsUnexpectedlyIsIgnored() {
+    RunRecords withoutPartitions = new RunRecords(serdes, run, 0, ignored::add);
+    AggregateShard block = aggregate(ShardKind.DELTA, 0).getFirst();
+
+    isIgnored(
+        withoutPartitions.aggregate(entry(Topic.AGGREGATES, key(block), block)), Reason.MALFORMED);
+    isIgnored(
+        RunRecords.definition(entry(Topic.RUNS, "run", run.definition()), serdes, 0, ignored::add),
+        Reason.MALFORMED);
+  }
+
+  @Test
+  void aFailingRegistryIsNotBlamedOnARecord() {
+    SchemaRegistry away =
+        new SchemaRegistry() {
+          @Override
+          public int idOf(String subject, Schema schema) {
+            return 1;
+          }
+
+          @Override
+          public Schema schemaOf(int id) {
+            throw new UnreachableException("The registry is away.", null);
+          }
+        };
+    RunRecords waiting = new RunRecords(new LogSerdes(away), run, ignored::add);
+
+    assertThatThrownBy(() -> waiting.mask(entry(Topic.MASKS, "run", mask(0, 0))))
+        .isInstanceOf(SchemaRegistry.UnreachableException.class);
+    assertThat(ignored).isEmpty();
+  }
+
+  @Test
   void masksComeInOrderAndOnlyWhenDue() {
     assertThat(run.decisions().first()).isEqualTo(4);
     isIgnored(records.mask(entry(Topic.MASKS, "run", mask(1, 5))), Reason.OUT_OF_ORDER);
@@ -238,6 +274,7 @@ class RunRecordsTest {
     UpdateSubmitted submission = RandomRecords.of(UpdateSubmitted.class, 1);
     submission.setRunId("run");
     submission.setAgentId("a");
+    submission.setRound(1);
     genuine.add(raw(Topic.SUBMISSIONS, "run", submission));
     genuine.forEach(record -> assertThat(read(entry(record))).isPresent());
     assertThat(ignored).isEmpty();
