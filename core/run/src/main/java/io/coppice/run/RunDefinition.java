@@ -274,7 +274,7 @@ public record RunDefinition(
 
   /** The key that the definition names for an agent, if it does. */
   public Optional<ByteBuffer> trustedKey(String agentId) {
-    return Optional.ofNullable(definition.getTrustedKeys()).stream()
+    return Stream.ofNullable(definition.getTrustedKeys())
         .flatMap(List::stream)
         .filter(trusted -> trusted.getAgentId().equals(agentId))
         .map(TrustedKey::getPublicKey)

@@ -47,6 +47,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -109,6 +110,9 @@ public final class RunView implements AutoCloseable {
     private long bytesUp;
     private long bytesDown;
     private RoundEvaluated evaluated;
+
+    /** An evaluation that is written twice counts once. */
+    private final Set<String> evaluators = new HashSet<>();
   }
 
   private final RunDefinition run;
@@ -335,8 +339,10 @@ public final class RunView implements AutoCloseable {
     switch (observed) {
       case RoundEvaluated event -> {
         Round round = at(event.getRound());
-        round.evaluated =
-            round.evaluated == null ? event : EvaluationRecords.sum(round.evaluated, event);
+        if (round.evaluators.add(event.getEvaluator())) {
+          round.evaluated =
+              round.evaluated == null ? event : EvaluationRecords.sum(round.evaluated, event);
+        }
       }
       case AgentRound event -> {
         Round round = at(event.getRound());

@@ -39,7 +39,8 @@ public final class TimeLeft {
                     ? round.getDeadlineAt()
                     : round
                         .getOpenedAt()
-                        .plusSeconds(GRACE_SECONDS + (long) (SLOWEST * usualSeconds(rounds))));
+                        // An int, so that absurd times in a forged ledger cannot overflow.
+                        .plusSeconds((int) (GRACE_SECONDS + SLOWEST * usualSeconds(rounds))));
   }
 
   /** Remaining seconds; empty before round 0 has closed, and while the run stands still. */
