@@ -90,7 +90,7 @@ public final class PruneFl implements MaskPolicy {
     OptionalDouble bound = bound(policy, round.round(), run.getRounds());
     MaskDecision.Result result =
         MaskDecision.decide(
-            round.mask(), round.parameters(), round.upload(), round.cost(), decrease, bound);
+            round.mask(), round.parameters(), importance(round), round.cost(), decrease, bound);
     return new PruningDecision(
         result.mask(),
         decrease,
@@ -99,6 +99,15 @@ public final class PruneFl implements MaskPolicy {
         result.stopReason().name().toLowerCase(Locale.ROOT),
         bound.isPresent() ? Map.of("bound", bound.getAsDouble()) : Map.of(),
         OptionalDouble.empty());
+  }
+
+  /** One agent can make a sum negative or infinite, and the run must still get its mask. */
+  private static float[] importance(RoundOutcome round) {
+    float[] limited = round.upload().clone();
+    for (int i = 0; i < limited.length; i++) {
+      limited[i] = limited[i] >= 0 ? Math.min(limited[i], Float.MAX_VALUE) : 0;
+    }
+    return limited;
   }
 
   /** The density limit for growth. It moves in a straight line from the maximum to the target. */

@@ -86,6 +86,22 @@ class MaskPolicyTest {
     assertThat(second.probeDensity()).isEmpty();
   }
 
+  /** A partner can send negative values, or finite ones whose sum overflows. */
+  @Test
+  void pruneFlDecidesDespiteImpossibleImportance() {
+    RunDefinition run =
+        PolicyRun.scheduled(PolicyRun.definition("prunefl", null), PolicyRun.layout(4));
+    Decider decider = MaskPolicy.named("prunefl").begin(run);
+    Mask full = Mask.full(run.layout());
+    float[] parameters = {1, 2, 3, 4};
+    float[] hostile = {-1, Float.POSITIVE_INFINITY, Float.NaN, 5};
+    float[] limited = {0, Float.MAX_VALUE, 0, 5};
+
+    assertThat(decider.decide(PolicyRun.round(run, 10, full, parameters, hostile, null)).mask())
+        .isEqualTo(
+            decider.decide(PolicyRun.round(run, 10, full, parameters, limited, null)).mask());
+  }
+
   @Test
   void snipScoresTheRoundsStartModel() {
     // Scores |before x delta / 0.5|: 2, 4, 0, 12. trunc(0.4 x 4) = 1, so the threshold is 4, and
