@@ -84,6 +84,7 @@ final class CentralEvaluator extends RunWorker {
 
   @Override
   RunFollower follow() {
+    readWhatWasEvaluated(); // a predecessor could write more until this worker's writer fenced it
     Start start = lacksStart() ? Start.INITIAL_MODEL : Start.NEWEST_CHECKPOINT;
     return new RunFollower(log, run, FoldDetail.MODEL, start, this);
   }
@@ -122,8 +123,9 @@ final class CentralEvaluator extends RunWorker {
   }
 
   private void takeNote(Object observed) {
-    if (observed instanceof RoundEvaluated found && found.getEvaluator().equals(NAME)) {
-      evaluated.add(found.getRound());
+    if (observed instanceof RoundEvaluated found
+        && found.getEvaluator().equals(NAME)
+        && evaluated.add(found.getRound())) {
       patience.take(found);
       metrics.evaluated(run.id(), found);
     }

@@ -7,6 +7,7 @@ import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
+import io.coppice.run.log.RunRecords;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -26,6 +27,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunContext;
@@ -34,11 +36,14 @@ import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.concurrent.Semaphore;
+import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,6 +65,9 @@ final class RunPublisher extends RunWorker {
 
   /** What is to be published after a folded round; null if nothing is. */
   private Due due;
+
+  /** The skipped sums and validation scores in the log; null until one is due. */
+  private Set<Object> reported;
 
   private boolean checkpointDue;
   private int newestCheckpointRound = Integer.MIN_VALUE;
@@ -312,9 +320,7 @@ final class RunPublisher extends RunWorker {
     try (RunContext _ = RunContext.of(run.id(), round)) {
       if (folded.isSkipped()) {
         LOG.warn("run {} round {}: skipped a sum that is far too long", run.id(), round);
-        writer.begin();
-        writer.sendMetric(log.serdes(), new SumSkipped(round));
-        writer.commit();
+        publishOnce(new SumSkipped(round));
       }
       follower.fold().noisyScore().ifPresent(score -> publish(round, score));
       if (RunDefinition.isProposal(round)) {
@@ -329,15 +335,35 @@ final class RunPublisher extends RunWorker {
   }
 
   private void publish(int round, NoisyScore score) {
-    writer.begin();
-    writer.sendMetric(
-        log.serdes(),
+    publishOnce(
         RoundValidated.newBuilder()
             .setRound(round)
             .setError(score.error())
             .setStandardError(score.standardError())
             .build());
-    writer.commit();
+  }
+
+  /** After a restart, the rounds since the checkpoint are folded again. */
+  private void publishOnce(SpecificRecord event) {
+    if (reported == null) {
+      reported = new HashSet<>();
+      RunRecords records = new RunRecords(log.serdes(), run, _ -> {});
+      log.read(
+          run,
+          Topic.METRICS,
+          run.since(),
+          entry ->
+              records
+                  .metric(entry)
+                  .map(MetricEntry::getEvent)
+                  .filter(old -> old instanceof SumSkipped || old instanceof RoundValidated)
+                  .ifPresent(reported::add));
+    }
+    if (reported.add(event)) {
+      writer.begin();
+      writer.sendMetric(log.serdes(), event);
+      writer.commit();
+    }
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.coppice.pruning;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.model.RunFollower;
@@ -62,6 +63,13 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    } catch (IllegalArgumentException | IllegalStateException e) {
+      // A model of NaN, or missing initial weights. No retry helps, and no round waits any more.
+      RunState state = log.state(run);
+      if (!state.isOver() || (e instanceof IllegalStateException && state.closedRounds() > 0)) {
+        throw e;
+      }
+      LOG.error("run {} has ended, so its failure is not retried: {}", run.id(), e.getMessage());
     } finally {
       historyIsRead();
     }
@@ -88,6 +96,9 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
           historyIsRead();
         }
         polled();
+        if (follower.hasReadHistory()) {
+          progressed();
+        }
       }
     }
   }

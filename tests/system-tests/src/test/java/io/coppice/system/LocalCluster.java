@@ -152,6 +152,10 @@ final class LocalCluster extends TestCluster {
     pruning.close();
   }
 
+  boolean isPruning(RunDefinition run) {
+    return pruning.activeRunIds().contains(run.id());
+  }
+
   /** Waits until the pruning service has read all runs and finished its work for them. */
   void awaitPruningIdle() {
     await("the pruning service takes up runs", () -> pruning.activeRuns() > 0);
