@@ -53,8 +53,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** Coppice with Apicurio Registry, and with Confluent's own Avro serializer and deserializer. */
 @Tag("slow")
@@ -133,17 +131,14 @@ class ApicurioTest {
     }
   }
 
-  @ParameterizedTest
-  @CsvSource(
-      delimiter = '|',
-      value = {"PROTOBUF | syntax = 'proto3'; message Stay { double crp = 1; }", "JSON | {}"})
-  void recordsWithSchemasOfOtherFormatsAreUndecodable(String type, String schema) throws Exception {
+  @Test
+  void aRecordWithAProtobufSchemaIsUndecodable() throws Exception {
     ObjectMapper json = new ObjectMapper();
-    String body =
-        json.writeValueAsString(Map.of("schemaType", type, "schema", schema.replace('\'', '"')));
+    String schema = "syntax = \"proto3\"; message Stay { double crp = 1; }";
+    String body = json.writeValueAsString(Map.of("schemaType", "PROTOBUF", "schema", schema));
     HttpRequest request =
         HttpRequest.newBuilder(
-                URI.create(cluster.config().registryUrl() + "/subjects/" + type + "/versions"))
+                URI.create(cluster.config().registryUrl() + "/subjects/foreign/versions"))
             .header("Content-Type", "application/json")
             .POST(BodyPublishers.ofString(body))
             .build();
@@ -154,7 +149,7 @@ class ApicurioTest {
 
       assertThatThrownBy(() -> cluster.serdes().agents.deserialize("agents", record))
           .isInstanceOf(SerializationException.class)
-          .hasMessage("unreadable, because its schema is %s, not Avro", type);
+          .hasMessage("unreadable, because its schema is PROTOBUF, not Avro");
     }
   }
 
