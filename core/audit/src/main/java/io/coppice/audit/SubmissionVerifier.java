@@ -49,8 +49,8 @@ final class SubmissionVerifier implements AutoCloseable {
   /** Rounds whose admitted updates have no verdict, because their sum was given up. */
   private final Set<Integer> dropped = new HashSet<>();
 
-  /** Digests of rejections that were matched with an {@linkplain #isEarly early} submission. */
-  private final List<ByteBuffer> rejectedEarly = new ArrayList<>();
+  /** The {@linkplain #isEarly early} submissions that were matched with a rejection. */
+  private final List<Submission> rejectedEarly = new ArrayList<>();
 
   /** When the first round opened, in milliseconds; 0 until a round has closed. */
   private long firstOpenedAt;
@@ -144,7 +144,7 @@ final class SubmissionVerifier implements AutoCloseable {
                             "The log does not have the rejected submission of agent %s.",
                             rejected.getAgentId())));
     if (isEarly(submission)) {
-      rejectedEarly.add(submission.digest());
+      rejectedEarly.add(submission);
     }
     if (submission.value().getRound() != rejected.getRound()
         || !submission.value().getAgentId().equals(rejected.getAgentId())) {
@@ -347,8 +347,7 @@ final class SubmissionVerifier implements AutoCloseable {
   }
 
   private void checkNobodyWasPassedOver(ClosedRound round, long last) {
-    // If an early submission was sent again, its rejection may be that of the second one.
-    waiting.headMap(last).values().removeIf(s -> !isEarly(s) && rejectedEarly.remove(s.digest()));
+    rejectedEarly.removeIf(early -> passRejectionToCopy(early, last));
     for (Submission submission : waiting.headMap(last).values()) {
       if (isEarly(submission)) {
         continue;
@@ -363,6 +362,22 @@ final class SubmissionVerifier implements AutoCloseable {
           submission.value().getAgentId(),
           submission.record().position());
     }
+  }
+
+  /**
+   * If an early submission was sent again, and the copy has no verdict, the coordinator has ignored
+   * the early one and rejected the copy. Returns whether that is so.
+   */
+  private boolean passRejectionToCopy(Submission early, long last) {
+    Optional<Submission> copy =
+        waiting.headMap(last).values().stream()
+            .filter(other -> !isEarly(other) && other.value().equals(early.value()))
+            .findFirst();
+    if (copy.isPresent()) {
+      waiting.remove(copy.get().record().offset());
+      waiting.put(early.record().offset(), early);
+    }
+    return copy.isPresent();
   }
 
   private static Violation replayed(Submission submission) {

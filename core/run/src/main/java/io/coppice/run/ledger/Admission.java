@@ -97,7 +97,7 @@ public final class Admission {
     long weight = submission.getWeight();
     long limit = run.limits(round).weight();
     if (run.isPrivate()) {
-      // An agent can change its declaration while its update is unblinded, so that does not count.
+      // The declared maxWeight is ignored, because an agent may change it during the unblinding.
       long due = run.keepers().contains(submission.getAgentId()) ? 1 : limit;
       return weight == due
           ? Optional.empty()
