@@ -1,8 +1,11 @@
 package io.coppice.aggregator;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.aggregator.shards.ShardAggregator;
+import io.coppice.aggregator.task.TaskProcessor;
 import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LedgerEntry;
@@ -66,6 +69,7 @@ public final class AggregatorTopology {
     }
     shards.add(ShardAggregator.CHECKS, Topic.CHECKS, serdes.checks, null);
     shards.add(ShardAggregator.DIGESTS, Topic.DIGESTS, serdes.digests, null);
+    shards.add(ShardAggregator.WAKE_UPS, Topic.CLOSES, serdes.closes, toOwnPartition());
     shards.add(ShardAggregator.REJECTS, Topic.REJECTS, serdes.rejects, null);
 
     topology
@@ -76,6 +80,7 @@ public final class AggregatorTopology {
     rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
     rounds.add(RoundCoordinator.CLOSES, Topic.CLOSES, serdes.closes, toAllPartitions());
     rounds.add(RoundCoordinator.TICKS, Topic.TICKS, serdes.ticks, null);
+    rounds.add(RoundCoordinator.WAKE_UPS, Topic.TICKS, serdes.ticks, toOwnPartition());
     rounds.add(RoundCoordinator.REJECTS, Topic.REJECTS, serdes.rejects, null);
     return topology;
   }
@@ -109,6 +114,14 @@ public final class AggregatorTopology {
             Set.of(
                 LogKeys.shardPartition(
                     aggregate.getRunId(), isSpread, aggregate.getShard(), partitions)));
+  }
+
+  /** Sends a wake-up record back to its task. */
+  private static <V> StreamPartitioner<byte[], V> toOwnPartition() {
+    return (topic, key, nothing, partitions) ->
+        Optional.of(
+            Set.of(
+                Integer.valueOf(new String(key, UTF_8).substring(TaskProcessor.WAKE_UP.length()))));
   }
 
   /** Sends a record to every partition (KIP-837). */

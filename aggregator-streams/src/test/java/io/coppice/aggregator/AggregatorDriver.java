@@ -54,6 +54,7 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.Random;
@@ -89,7 +90,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   public final MockClock clock = new MockClock();
 
   public final SimpleMeterRegistry figures = new SimpleMeterRegistry(SimpleConfig.DEFAULT, clock);
-  private final MemoryLog updates = new MemoryLog();
+  private final MemoryLog log = new MemoryLog();
   private final TopologyTestDriver driver;
   private final Path directory;
   private final Map<String, KeyPair> keys = new HashMap<>();
@@ -121,7 +122,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
                     PREFIX,
                     serdes,
                     new Sizing(1, 1, Optional.empty()),
-                    () -> updates,
+                    () -> log,
                     new Telemetry(figures))),
             settings,
             START);
@@ -139,6 +140,12 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   public void define(TrainingRun run) {
     runs.putIfAbsent(run.getRunId(), run);
     send(Topic.RUNS, run.getRunId(), serdes.runs, run);
+  }
+
+  /** Writes the first definition to the log, without passing it to the aggregator yet. */
+  void defineUnread(TrainingRun run) {
+    byte[] value = serdes.runs.serialize(name(Topic.RUNS), run);
+    log.append(Topic.RUNS, 0, now, run.getRunId().getBytes(UTF_8), value, List.of());
   }
 
   void command(RunCommand command) {
@@ -209,7 +216,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
 
   public void sendRaw(Topic topic, byte[] key, byte[] value) {
     if (topic == Topic.UPDATES) {
-      updates.append(topic, 0, now, key, value, List.of());
+      log.append(topic, 0, now, key, value, List.of());
     }
     driver
         .createInputTopic(name(topic), new ByteArraySerializer(), new ByteArraySerializer())
@@ -300,7 +307,10 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   private <T extends SpecificRecord> List<T> read(Topic topic, RecordSerde<T> serde) {
     TestOutputTopic<byte[], T> out =
         driver.createOutputTopic(name(topic), new ByteArrayDeserializer(), serde);
-    return out.readRecordsToList().stream().map(TestRecord::value).toList();
+    return out.readRecordsToList().stream()
+        .map(TestRecord::value)
+        .filter(Objects::nonNull)
+        .toList();
   }
 
   public static String name(Topic topic) {

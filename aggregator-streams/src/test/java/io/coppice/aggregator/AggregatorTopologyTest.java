@@ -207,6 +207,7 @@ class AggregatorTopologyTest {
 
   @Test
   void definitionAgentsAndMaskMayArriveInAnyOrder() {
+    driver.defineUnread(AggregatorDriver.run(RUN));
     driver.join(RUN, "b");
     driver.publish(mask(RUN, 0, 0, 8));
     driver.join(RUN, "a", "c");

@@ -3,7 +3,6 @@ package io.coppice.aggregator;
 import static io.coppice.aggregator.AggregatorDriver.DEADLINE;
 import static io.coppice.aggregator.AggregatorDriver.PARAMETERS;
 import static io.coppice.aggregator.AggregatorDriver.RUN;
-import static io.coppice.aggregator.AggregatorDriver.mask;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -18,7 +17,6 @@ import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
@@ -27,7 +25,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -107,51 +104,25 @@ class JoiningTest {
   // Before the definition
 
   @Test
-  void earlyJoinsWaitForTheDefinition() {
-    driver.join(RUN, "b");
+  void joinThatOvertakesItsDefinitionCounts() {
+    driver.defineUnread(AggregatorDriver.run(RUN));
     driver.passSilently(10);
-    driver.join(RUN, "a");
-    AgentJoined forged = driver.joined(RUN, "b");
-    forged.setPublicKey(key("thief"));
-    driver.join(forged);
-    assertThat(driver.ledger()).isEmpty();
-    assertThat(driver.rejects()).isEmpty();
-    driver.passSilently(1000);
-    driver.define(AggregatorDriver.run(RUN));
+    driver.join(RUN, "b", "a");
+
     List<Object> events = events();
     assertThat(events.getFirst()).isInstanceOf(RunAccepted.class);
     assertThat(events.subList(1, events.size()))
         .extracting(e -> ((AgentAccepted) e).getAgentId())
         .containsExactly("b", "a");
-    assertThat(events.subList(1, events.size()))
-        .as("the record's own timestamp")
-        .extracting(e -> ((AgentAccepted) e).getAcceptedAt().toEpochMilli())
-        .containsExactly(1_000_000L, 1_000_010L);
-    assertThat(driver.rejects())
-        .singleElement()
-        .satisfies(
-            r -> {
-              assertThat(r.getReason()).isEqualTo(RejectReason.UNTRUSTED_KEY);
-              assertThat(r.getTopic()).isEqualTo(AggregatorDriver.name(Topic.AGENTS));
-              assertThat(r.getOffset()).isEqualTo(2);
-              assertThat(driver.serdes.agents.deserialize("", Utils.toArray(r.getPayload())))
-                  .isEqualTo(forged);
-            });
-    driver.publish(mask(RUN, 0, 0, 8));
-    driver.join(RUN, "c");
-    driver.submit(0, "a", "b", "c");
-    assertThat(driver.events(RoundClosed.class).getFirst().getContributors()).hasSize(3);
+    assertThat(driver.rejects()).isEmpty();
   }
 
   @Test
-  void earlyJoinsSurviveARefusedDefinition() {
-    driver.join(RUN, "a", "b", "c");
-    TrainingRun broken = AggregatorDriver.run(RUN);
-    broken.setRounds(0);
-    driver.define(broken);
-    assertThat(driver.ledger()).isEmpty();
-    driver.define(AggregatorDriver.run(RUN));
-    assertThat(driver.events(AgentAccepted.class)).hasSize(3);
+  void joinForARunThatDoesNotExistIsRejectedAndNotStored() {
+    driver.join(RUN, "a");
+
+    assertThat(driver.refusals()).containsExactly(RejectReason.UNKNOWN_RUN);
+    assertThat(driver.state()).containsOnlyKeys("#origin", "#position");
   }
 
   // The first key

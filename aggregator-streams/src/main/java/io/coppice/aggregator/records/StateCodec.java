@@ -1,6 +1,5 @@
 package io.coppice.aggregator.records;
 
-import io.coppice.aggregator.state.EarlyJoin;
 import io.coppice.aggregator.state.Reference;
 import io.coppice.aggregator.state.TaskPosition;
 import io.coppice.run.ledger.Agent;
@@ -37,7 +36,6 @@ public final class StateCodec {
                   Agent.class,
                   Participant.class,
                   RunProgress.class,
-                  EarlyJoin.class,
                   Reference.class,
                   TaskPosition.class))
           .map(type -> SchemaNormalization.parsingFingerprint64(SpecificData.get().getSchema(type)))

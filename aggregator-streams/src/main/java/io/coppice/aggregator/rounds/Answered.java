@@ -91,8 +91,8 @@ final class Answered {
   }
 
   /**
-   * The second pass. A summand whose copy was rejected must not use up the copy's verdict. Counting
-   * all summands in the first pass would take too much memory in a large run.
+   * The second pass. If a counted update was sent again and rejected as late, two records with its
+   * digest are answered. Counting all updates in the first pass would take too much memory.
    */
   void takeAgain(LedgerEvent event) {
     if (event instanceof LedgerEvent.Closed(var closed)) {

@@ -36,8 +36,8 @@ import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateSubmitted;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -65,6 +65,7 @@ public final class RoundCoordinator extends TaskProcessor {
   public static final String ROUNDS = "rounds";
 
   public static final String CLOSES = "closes";
+  public static final String WAKE_UPS = "round-wake-ups";
   public static final String TICKS = "ticks";
   public static final String REJECTS = "round-rejects";
 
@@ -87,14 +88,12 @@ public final class RoundCoordinator extends TaskProcessor {
    *
    * @param key the key that a record must have, because readers of one run filter by key
    * @param handler handles a record of a defined run
-   * @param early whether a record may come before its run's definition, and waits for it
    */
   private record Input<T extends SpecificRecord>(
       RecordSerde<T> serde,
       Function<T, String> runId,
       Function<T, String> key,
-      Handler<T> handler,
-      boolean early) {}
+      Handler<T> handler) {}
 
   @FunctionalInterface
   private interface Handler<T> {
@@ -115,11 +114,14 @@ public final class RoundCoordinator extends TaskProcessor {
   /** During a rebuild, by the id of an unfinished run. */
   private final Map<String, Answered> answered = new HashMap<>();
 
+  /** By input: the runs of all records before this offset are known, if they exist. */
+  private final Map<Topic, Long> searchedUpTo = new EnumMap<>(Topic.class);
+
   private RunStore runStore;
   private RoundMeters meters;
 
   public RoundCoordinator(TaskSetup setup) {
-    super(setup, STORE, REJECTS, InputRecords.BY_RUN, List.of(Topic.ROUNDS));
+    super(setup, STORE, REJECTS, WAKE_UPS, InputRecords.BY_RUN, List.of(Topic.ROUNDS));
   }
 
   private Input<?> input(Topic topic) {
@@ -142,26 +144,23 @@ public final class RoundCoordinator extends TaskProcessor {
       case DIGESTS -> input(serdes.digests, AggregateDigests::getRunId, this::takeDigests);
       case TICKS -> input(serdes.ticks, Tick::getRunId, (run, tick, writtenAt, at) -> {});
       case MASKS ->
-          new Input<>(
+          input(
               serdes.masks,
               MaskPublished::getRunId,
-              MaskPublished::getRunId,
-              (run, mask, writtenAt, at) -> run.takeMask(mask),
-              true);
+              (run, mask, writtenAt, at) -> run.takeMask(mask));
       case AGENTS ->
           new Input<>(
               serdes.agents,
               AgentJoined::getRunId,
               joined -> LogKeys.agent(joined.getRunId(), joined.getAgentId()),
-              RunCoordinator::join,
-              true);
+              RunCoordinator::join);
       default -> throw new IllegalStateException("not an input: " + topic);
     };
   }
 
   private static <T extends SpecificRecord> Input<T> input(
       RecordSerde<T> serde, Function<T, String> runId, Handler<T> handler) {
-    return new Input<>(serde, runId, runId, handler, false);
+    return new Input<>(serde, runId, runId, handler);
   }
 
   @Override
@@ -175,6 +174,7 @@ public final class RoundCoordinator extends TaskProcessor {
   protected void load() {
     runStore = new RunStore(store);
     runs.clear();
+    searchedUpTo.clear();
     alarms.values().forEach(alarm -> alarm.timer.cancel());
     alarms.clear();
     runStore
@@ -197,10 +197,7 @@ public final class RoundCoordinator extends TaskProcessor {
   @Override
   protected void handle(RawRecord record) {
     if (record.topic() == Topic.RUNS) {
-      List<RawRecord> waiting = new ArrayList<>();
-      if (attempt(record, () -> waiting.addAll(define(record)))) {
-        waiting.forEach(this::handle);
-      }
+      attempt(record, () -> define(record));
     } else if (record.topic() != Topic.SUBMISSIONS) {
       attempt(record, () -> route(input(record.topic()), record));
     } else if (isTooLarge(record)) {
@@ -266,16 +263,12 @@ public final class RoundCoordinator extends TaskProcessor {
     if (isRebuilding() && isAnswered(runId, record, raw)) {
       return;
     }
-    RunCoordinator run = find(runId).orElse(null);
+    RunCoordinator run = find(runId).or(() -> findAhead(runId, raw)).orElse(null);
     if (run == null) {
       if (raw.topic().isInternal()) {
         return; // caused by a record that was rejected
       }
-      if (!input.early || runStore.isUnreadable(runId)) {
-        throw unusable(RejectReason.UNKNOWN_RUN, "There is no run %s.", runId);
-      }
-      runStore.putEarly(runId, raw);
-      return;
+      throw unusable(RejectReason.UNKNOWN_RUN, "There is no run %s.", runId);
     }
     RunDefinition definition = run.state().run();
     if (isBefore(definition, raw)) {
@@ -293,12 +286,24 @@ public final class RoundCoordinator extends TaskProcessor {
     }
   }
 
+  /**
+   * Streams does not read topics in the order of time, so a record may overtake its run's
+   * definition. One search covers all records that are in the log by then.
+   */
+  private Optional<RunCoordinator> findAhead(String runId, RawRecord raw) {
+    if (!raw.topic().isInternal() && raw.offset() >= searchedUpTo.getOrDefault(raw.topic(), 0L)) {
+      searchedUpTo.put(raw.topic(), history.offsets(raw.topic(), partition).stable());
+      readAhead(Topic.RUNS).forEach(this::handle);
+    }
+    return find(runId);
+  }
+
   /** The audit would not find such a record, so the ledger must not refer to it. */
   private static boolean isBefore(RunDefinition run, RawRecord raw) {
     return raw.topic() != Topic.AGENTS && raw.timestamp() < run.searchedSince();
   }
 
-  /** A rebuild reads one topic after the other, so its time stands still until it has all. */
+  /** A rebuild reads one topic after the other, so no round may close before it has read all. */
   private void advance(RunCoordinator run, long at) {
     if (!isRebuilding()) {
       run.advance(at);
@@ -330,18 +335,12 @@ public final class RoundCoordinator extends TaskProcessor {
     }
   }
 
-  /**
-   * Accepts a run.
-   *
-   * @return the joins and masks that were read before it. Streams does not read topics in the order
-   *     of time
-   */
-  private List<RawRecord> define(RawRecord raw) throws UnusableRecordException {
+  private void define(RawRecord raw) throws UnusableRecordException {
     TrainingRun run = decode(serdes.runs, TrainingRun::getRunId, TrainingRun::getRunId, raw);
     String runId = run.getRunId();
     if (runStore.progress().containsKey(runId) || runStore.isUnreadable(runId)) {
       if (isRebuilding()) {
-        return List.of();
+        return;
       }
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
@@ -356,7 +355,6 @@ public final class RoundCoordinator extends TaskProcessor {
       coordinator.accept(raw.timestamp());
     }
     save(coordinator, raw.timestamp());
-    return runStore.takeEarly(runId, partition);
   }
 
   private void takeDigests(RunCoordinator run, AggregateDigests digests, long writtenAt, long at)
@@ -390,7 +388,7 @@ public final class RoundCoordinator extends TaskProcessor {
     answered.clear();
     load();
     for (RunDefinition run : unfinished) {
-      // Checks and digests may have expired, so the shard aggregators must send them again.
+      // Checks and digests may have expired. In closes, this event asks for them again.
       RunAccepted request = new RunAccepted(run.digestBytes(), Instant.ofEpochMilli(run.since()));
       send(CLOSES, record(run.id(), new LedgerEntry(run.id(), request), run.since()));
       send(TICKS, record(run.id(), new Tick(run.id(), 0), run.since()));
@@ -476,8 +474,7 @@ public final class RoundCoordinator extends TaskProcessor {
 
   private void tick(Tick tick, long now) {
     alarms.remove(tick.getRunId()).timer.cancel();
-    send(TICKS, record(tick.getRunId(), tick, now));
-    flush();
+    context.forward(record(tick.getRunId(), tick, now), TICKS);
     context.commit();
   }
 }

@@ -480,9 +480,7 @@ final class RunCoordinator {
           MAX_SAMPLES);
     }
     if (key.hasRemaining() && !Signatures.isKey(key)) {
-      throw unusable(
-          RejectReason.MALFORMED,
-          "The public key is not an Ed25519 key as X.509 SubjectPublicKeyInfo in DER.");
+      throw unusable(RejectReason.MALFORMED, Signatures.NOT_A_KEY);
     }
     throwIf(state.refusal(joined.getAgentId(), key));
     if (state.agents().size() >= maxAgents && !state.agents().containsKey(joined.getAgentId())) {

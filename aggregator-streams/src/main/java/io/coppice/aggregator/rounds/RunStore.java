@@ -1,8 +1,6 @@
 package io.coppice.aggregator.rounds;
 
 import io.coppice.aggregator.records.StateCodec;
-import io.coppice.aggregator.state.EarlyJoin;
-import io.coppice.aggregator.task.RawRecord;
 import io.coppice.aggregator.task.TaskStore;
 import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.Participant;
@@ -10,21 +8,16 @@ import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
 import io.coppice.schemas.ContributorsNamed;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HexFormat;
-import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * The state of the round coordinator. It has many small entries, so that no record rewrites
@@ -181,34 +174,5 @@ final class RunStore {
 
   void putUnreadable(String runId) {
     store.put("unreadable/" + runId, new byte[0]);
-  }
-
-  /** Keeps a join or a mask until its run is defined. */
-  void putEarly(String runId, RawRecord record) {
-    String offset = HexFormat.of().toHexDigits(record.offset());
-    put(
-        "early/" + runId + "/" + record.topic() + "/" + offset,
-        EarlyJoin.class,
-        new EarlyJoin(
-            ByteBuffer.wrap(record.key()), ByteBuffer.wrap(record.value()), record.timestamp()));
-  }
-
-  /** Removes and returns the records that waited for a run: first its joins, then its masks. */
-  List<RawRecord> takeEarly(String runId, int partition) {
-    Table<EarlyJoin> early = table("early/" + runId + "/", EarlyJoin.class);
-    List<RawRecord> records = new ArrayList<>();
-    early.forEach(
-        (place, record) ->
-            records.add(
-                new RawRecord(
-                    Topic.valueOf(place.split("/", 2)[0]),
-                    partition,
-                    HexFormat.fromHexDigitsToLong(place.split("/", 2)[1]),
-                    record.getTimestamp(),
-                    Utils.toArray(record.getKey()),
-                    Utils.toArray(record.getValue()),
-                    List.of())));
-    early.clear();
-    return records;
   }
 }

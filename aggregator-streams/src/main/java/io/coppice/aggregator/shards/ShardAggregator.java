@@ -82,6 +82,7 @@ public final class ShardAggregator extends TaskProcessor {
   /** The names of the topology's sinks. */
   public static final String CHECKS = "checks";
 
+  public static final String WAKE_UPS = "shard-wake-ups";
   public static final String DIGESTS = "digests";
   public static final String REJECTS = "shard-rejects";
 
@@ -115,7 +116,7 @@ public final class ShardAggregator extends TaskProcessor {
   private final ShardValues values = new ShardValues();
 
   /**
-   * @param isOwn whether it has the number of a task, which others cannot be expected to write
+   * @param isOwn whether it has the sequence header, which only the aggregator sets
    */
   private record WrittenAggregate(RoundId round, ShardId shard, ByteBuffer digest, boolean isOwn) {}
 
@@ -125,7 +126,12 @@ public final class ShardAggregator extends TaskProcessor {
    */
   public ShardAggregator(TaskSetup setup, long room) {
     super(
-        setup, STORE, REJECTS, InputRecords.BY_SHARD, List.of(Topic.AGGREGATES, Topic.IMPORTANCE));
+        setup,
+        STORE,
+        REJECTS,
+        WAKE_UPS,
+        InputRecords.BY_SHARD,
+        List.of(Topic.AGGREGATES, Topic.IMPORTANCE));
     this.partitions = setup.sizing().shardPartitions();
     this.room = room;
   }
@@ -586,7 +592,8 @@ public final class ShardAggregator extends TaskProcessor {
    * The last closed round of an unfinished run.
    *
    * @param at timestamp of its ledger entry
-   * @param updatesSince its updates are not older, because they sign the close before
+   * @param updatesSince its updates are not older, because they sign the digest of the previous
+   *     round
    */
   private record LastClose(RoundClosed closed, long at, long updatesSince) {
 

@@ -39,7 +39,7 @@ public interface History extends AutoCloseable {
 
   /**
    * Reads the committed records from offset {@code from} to before {@code to}, as far as the log
-   * still has them. It waits for open transactions. The next call ends this lazy stream.
+   * still has them. It waits for open transactions. The stream is lazy.
    */
   Stream<RawRecord> read(Topic topic, int partition, long from, long to);
 

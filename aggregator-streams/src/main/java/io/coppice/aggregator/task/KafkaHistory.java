@@ -116,10 +116,8 @@ public final class KafkaHistory implements History {
       consumer =
           new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     }
-    TopicPartition place = place(topic, partition);
-    consumer.assign(List.of(place));
-    consumer.seek(place, from);
-    return Stream.generate(() -> consumer.position(place) < to ? poll(place) : null)
+    Cursor cursor = new Cursor(place(topic, partition), from);
+    return Stream.generate(() -> cursor.next < to ? cursor.poll() : null)
         .takeWhile(Objects::nonNull)
         .flatMap(List::stream)
         .filter(record -> record.offset() >= from && record.offset() < to)
@@ -129,19 +127,34 @@ public final class KafkaHistory implements History {
                     topic, partition, r.offset(), r.timestamp(), r.key(), r.value(), r.headers()));
   }
 
-  /** Polls until the position moves. The markers of transactions move it without a record. */
-  private List<ConsumerRecord<byte[], byte[]>> poll(TopicPartition place) {
-    long position = consumer.position(place);
-    long giveUp = System.nanoTime() + READ_TIMEOUT.toNanos();
-    while (System.nanoTime() - giveUp < 0) {
-      List<ConsumerRecord<byte[], byte[]>> records = consumer.poll(POLL).records(place);
-      if (consumer.position(place) != position) {
-        return records;
-      }
+  /** The position of one stream. Another stream may use the consumer between two polls. */
+  private final class Cursor {
+    private final TopicPartition place;
+    private long next;
+
+    Cursor(TopicPartition place, long next) {
+      this.place = place;
+      this.next = next;
     }
-    throw new TimeoutException(
-        "Offset %d of %s did not arrive within %d s."
-            .formatted(position, place, READ_TIMEOUT.toSeconds()));
+
+    /** Polls until the position moves. The markers of transactions move it without a record. */
+    List<ConsumerRecord<byte[], byte[]>> poll() {
+      if (!consumer.assignment().contains(place) || consumer.position(place) != next) {
+        consumer.assign(List.of(place));
+        consumer.seek(place, next);
+      }
+      long giveUp = System.nanoTime() + READ_TIMEOUT.toNanos();
+      while (System.nanoTime() - giveUp < 0) {
+        List<ConsumerRecord<byte[], byte[]>> records = consumer.poll(POLL).records(place);
+        if (consumer.position(place) != next) {
+          next = consumer.position(place);
+          return records;
+        }
+      }
+      throw new TimeoutException(
+          "Offset %d of %s did not arrive within %d s."
+              .formatted(next, place, READ_TIMEOUT.toSeconds()));
+    }
   }
 
   @Override

@@ -95,7 +95,7 @@ public final class Ledgers {
     String runId = key(record);
     boolean hasNumber = record.sequence().isPresent();
     isNumbered |= hasNumber;
-    // A coordinator never skips the number, so somebody else wrote this. The audit will say so.
+    // A coordinator always sets the sequence header, so somebody else wrote this entry.
     if ((isNumbered && !hasNumber) || unreadable.contains(runId)) {
       return;
     }

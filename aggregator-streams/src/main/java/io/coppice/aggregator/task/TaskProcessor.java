@@ -39,8 +39,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A processor that never harms the evidence. Each record takes effect once, wherever the consumer
- * group's offsets are. No record stops it. If its store is lost or outdated, it rebuilds it.
+ * A processor that never writes a ledger entry or an aggregate twice, wherever the consumer group's
+ * offsets are. No record stops it. If its store is lost or outdated, it rebuilds it from the log.
  */
 /*
  * Exactly-once processing keeps offsets, store and output in step only while Kafka keeps all three.
@@ -54,7 +54,9 @@ import org.slf4j.LoggerFactory;
  *   never deliver it. The store counts as outdated then, too.
  *
  * A rebuild may read for minutes, which no transaction survives. So init() rebuilds in memory, and
- * the first record or punctuation publishes the result in one transaction.
+ * the next input record publishes the result. It must be a record and not a timer: Kafka fences an
+ * instance that has lost its task only in transactions that commit offsets. The task sends itself
+ * an empty wake-up record, in case no other one comes.
  */
 public abstract class TaskProcessor implements Processor<byte[], byte[], byte[], SpecificRecord> {
 
@@ -67,6 +69,12 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
 
   /** After so many warnings about rejected records, only every thousandth gets one. */
   private static final int ALL_WARNINGS = 20;
+
+  /** A rebuild holds its output in memory, and has rejected most records before. */
+  private static final int MAX_REBUILD_REJECTS = 1000;
+
+  /** The key of a wake-up record is this and the task's partition. */
+  public static final String WAKE_UP = "#wake-up/";
 
   /** The handling of one record. */
   @FunctionalInterface
@@ -92,28 +100,36 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
 
   private final String storeName;
   private final String rejectsSink;
+  private final String wakeUpSink;
   private final Map<String, Topic> inputs = new HashMap<>();
   private final List<Topic> evidence;
   private final List<Output> outputs = new ArrayList<>();
   private TaskPosition position;
-  private Cancellable publisher;
+  private Cancellable wakeUp;
+
+  /** The number of outputs that stay if the current step fails. */
+  private int keptOutputs;
+
   private long rejected;
   private boolean hasSkipped;
   private boolean isRebuilding;
 
   /**
+   * @param wakeUpSink writes to one of the inputs, in the partition that the key names
    * @param evidence the topics in which only this task writes to its partition
    */
   protected TaskProcessor(
       TaskSetup setup,
       String storeName,
       String rejectsSink,
+      String wakeUpSink,
       List<Topic> inputs,
       List<Topic> evidence) {
     this.setup = setup;
     this.serdes = setup.serdes();
     this.storeName = storeName;
     this.rejectsSink = rejectsSink;
+    this.wakeUpSink = wakeUpSink;
     this.evidence = evidence;
     inputs.forEach(topic -> this.inputs.put(topic.name(setup.prefix()), topic));
   }
@@ -125,8 +141,8 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   protected abstract void load();
 
   /**
-   * Fills the empty store from the log, and sends what the lost state still owed. It must {@link
-   * #replay} every input.
+   * Fills the empty store from the log, and sends the output that the log still lacks. It must
+   * {@link #replay} every input.
    *
    * @return how many runs the log has
    */
@@ -191,12 +207,15 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
             (topic, offsets) -> {
               long next = position(topic).getNext();
               String name = topic.name(setup.prefix());
-              expect(position(topic).getTopicId().equals(offsets.topicId()), name + " is new");
+              expect(
+                  position(topic).getTopicId().equals(offsets.topicId()),
+                  name + " was deleted and created again");
               expect(next <= offsets.end(), name + " is shorter than before");
               // The offset after a record is usually the marker of its transaction.
               expect(offsets.start() <= next + 1, "unread records of " + name + " have expired");
+              long committed = Math.min(offsets.committed(), offsets.stable());
               expect(
-                  history.read(topic, partition, next, offsets.committed()).findAny().isEmpty(),
+                  history.read(topic, partition, next, committed).findAny().isEmpty(),
                   "the consumer group has skipped records of " + name);
             });
   }
@@ -220,8 +239,17 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
       log.warn("Task {} rebuilt {} runs from the log, because {}.", context.taskId(), runs, reason);
       setup.telemetry().rebuilt();
     }
-    publisher =
-        context.schedule(Duration.ofMillis(1), PunctuationType.WALL_CLOCK_TIME, _ -> flush());
+    wakeUp = context.schedule(Duration.ofMillis(1), PunctuationType.WALL_CLOCK_TIME, this::wakeUp);
+  }
+
+  private void wakeUp(long now) {
+    wakeUp.cancel();
+    context.forward(new Record<>(wakeUpKey(), null, now), wakeUpSink);
+    context.commit();
+  }
+
+  private byte[] wakeUpKey() {
+    return (WAKE_UP + partition).getBytes(UTF_8);
   }
 
   /**
@@ -268,26 +296,27 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
             message.key(),
             message.value(),
             message.headers());
+    setup.telemetry().watch(record::position, () -> process(record));
+  }
+
+  private void process(RawRecord record) {
     InputPosition read = position(record.topic());
     // A later timestamp at an old offset is a new record: a broker has lost the end of the log.
-    if (record.offset() < read.getNext() && record.timestamp() <= read.getLatest()) {
-      if (!hasSkipped) {
-        log.info(
-            "Task {} skips what it has processed, from {}", context.taskId(), record.position());
-        hasSkipped = true;
+    boolean isNew = record.offset() >= read.getNext() || record.timestamp() > read.getLatest();
+    if (isNew) {
+      read.setNext(record.offset() + 1);
+      read.setLatest(Math.max(read.getLatest(), record.timestamp()));
+      if (record.value() != null || !Arrays.equals(record.key(), wakeUpKey())) {
+        handle(record);
       }
-      return;
+    } else if (!hasSkipped) {
+      log.info(
+          "{} was processed before, so it and other old records are skipped.", record.position());
+      hasSkipped = true;
     }
-    read.setNext(record.offset() + 1);
-    read.setLatest(Math.max(read.getLatest(), record.timestamp()));
-    setup
-        .telemetry()
-        .watch(
-            record::position,
-            () -> {
-              handle(record);
-              flush();
-            });
+    if (isNew || store.isDraft()) {
+      flush();
+    }
   }
 
   /**
@@ -299,8 +328,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
    * @throws RegistryException likewise
    */
   protected final boolean attempt(RawRecord record, Step step) {
-    store.keepChanges();
-    int sent = outputs.size();
+    keep();
     try {
       step.run();
     } catch (UnusableRecordException e) {
@@ -310,16 +338,21 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     } catch (RuntimeException e) {
       log.error("{} caused an error in Coppice; please report it.", record.position(), e);
       store.discardChanges();
-      outputs.subList(sent, outputs.size()).clear();
+      outputs.subList(keptOutputs, outputs.size()).clear();
       load();
-      reject(record, Fault.of(RejectReason.MALFORMED, "Its check failed with %s.", e));
+      reject(record, Fault.of(RejectReason.MALFORMED, "Coppice failed while checking it: %s.", e));
       return false;
     }
+    keep();
     return true;
   }
 
+  private void keep() {
+    store.keepChanges();
+    keptOutputs = outputs.size();
+  }
+
   private void reject(RawRecord record, Fault fault) {
-    // A rebuild holds its output in memory, so it leaves out the payloads.
     RejectedRecord rejection =
         InputRecords.rejected(
             record.topic().name(setup.prefix()),
@@ -331,6 +364,9 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
       log.warn("{} is rejected: {}: {}", record.position(), fault.reason(), rejection.getDetail());
     }
     setup.telemetry().recordRejected(record.topic(), fault.reason());
+    if (isRebuilding && rejected > MAX_REBUILD_REJECTS) {
+      return;
+    }
     byte[] key = record.key();
     if (key != null && key.length > InputRecords.MAX_KEY_BYTES) {
       key = Arrays.copyOf(key, InputRecords.MAX_KEY_BYTES);
@@ -338,22 +374,22 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     send(rejectsSink, new Record<>(key, rejection, record.timestamp()));
   }
 
-  /** Sends a record with the next {@link #flush}. */
+  /** Sends a record once the current input is handled. */
   protected final void send(String sink, Record<byte[], SpecificRecord> record) {
     outputs.add(new Output(sink, record, false));
   }
 
-  /** Sends a ledger entry or an aggregate with the next {@link #flush}, and numbers it. */
+  /** Sends a ledger entry or an aggregate likewise, and numbers it. */
   protected final void sendEvidence(String sink, Record<byte[], SpecificRecord> record) {
     outputs.add(new Output(sink, record, true));
   }
 
   /** Writes all changes and all output in the open transaction. */
-  protected final void flush() {
+  private void flush() {
     store.keepChanges();
     if (store.isDraft()) {
       store.publishDraft();
-      publisher.cancel();
+      wakeUp.cancel();
       context.commit();
     }
     for (Output output : outputs) {

@@ -483,42 +483,6 @@ class RoundCoordinatorTest {
     return ledger;
   }
 
-  // Before the definition
-
-  @Test
-  void lateRejectionNamesTheOriginalRecord() {
-    String runId = ofThisPartition();
-    AgentJoined joined =
-        new AgentJoined(
-            runId, "a", Instant.EPOCH, 100, 50L, null, Signatures.encode(keys.getPublic()), null);
-    for (int offset : new int[] {9, 10}) {
-      sendAt(offset, 1000 + offset, Topic.AGENTS, serdes.agents, joined);
-      joined.setPublicKey(Signatures.encode(Signatures.newKeyPair().getPublic()));
-    }
-    restart();
-    TrainingRun run = AggregatorDriver.run(runId);
-    sendAt(77, 5000, Topic.RUNS, serdes.runs, run);
-    assertThat(events(AgentAccepted.class))
-        .singleElement()
-        .satisfies(
-            a -> {
-              assertThat(a.getPublicKey()).isEqualTo(Signatures.encode(keys.getPublic()));
-              assertThat(a.getAcceptedAt().toEpochMilli()).isEqualTo(1009);
-            });
-    assertThat(task.forwarded(RejectedRecord.class))
-        .singleElement()
-        .satisfies(
-            r -> {
-              assertThat(r.getTopic()).isEqualTo(AggregatorDriver.name(Topic.AGENTS));
-              assertThat(r.getPartition()).isEqualTo(OWN);
-              assertThat(r.getOffset()).isEqualTo(10);
-              assertThat(r.getReason()).isEqualTo(RejectReason.UNTRUSTED_KEY);
-            });
-    try (var entries = task.store.prefixScan("early/", Serdes.String().serializer())) {
-      assertThat(entries.hasNext()).isFalse();
-    }
-  }
-
   private static String ofThisPartition() {
     return IntStream.range(0, 100)
         .mapToObj(i -> "run-" + i)

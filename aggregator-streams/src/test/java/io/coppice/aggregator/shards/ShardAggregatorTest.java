@@ -85,7 +85,6 @@ class ShardAggregatorTest {
                 "", serdes, new Sizing(PARTITIONS, 1, Optional.empty()), () -> updates, telemetry),
             room);
     aggregator.init(task.context);
-    task.context.scheduledPunctuators().getLast().getPunctuator().punctuate(0);
   }
 
   @Test
@@ -339,6 +338,7 @@ class ShardAggregatorTest {
     append(other.shards.get(4), LogKeys.shard(RUN, ShardKind.DELTA, 4));
 
     restart(ShardAggregator.DEFAULT_ROOM);
+    close(0, List.of(other));
 
     assertThat(task.forwarded(UpdateChecked.class))
         .extracting(UpdateChecked::getSubmission)

@@ -93,7 +93,9 @@ final class Attacker {
   /** A genuine record, more likely a recent one. */
   private Optional<RawRecord> original(Topic topic) {
     List<RawRecord> all =
-        log.all(topic).stream().filter(r -> !mutants.contains(r.position())).toList();
+        log.all(topic).stream()
+            .filter(r -> r.value() != null && !mutants.contains(r.position()))
+            .toList();
     int from = random.nextBoolean() ? Math.max(0, all.size() - 3) : 0;
     return all.isEmpty() ? Optional.empty() : Optional.of(pick(all.subList(from, all.size())));
   }

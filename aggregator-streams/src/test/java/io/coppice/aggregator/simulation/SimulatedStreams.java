@@ -122,6 +122,7 @@ final class SimulatedStreams extends Topology {
     private Processor<byte[], byte[], byte[], SpecificRecord> processor;
 
     private boolean needsCommit;
+    private boolean hasRead;
 
     private Task(
         TaskId id,
@@ -161,6 +162,7 @@ final class SimulatedStreams extends Topology {
       surroundings.context.setRecordMetadata(
           AggregatorDriver.name(next.topic()), id.partition(), next.offset());
       processor.process(record);
+      hasRead = true;
       needsCommit = true;
       collect();
       return true;
@@ -193,13 +195,17 @@ final class SimulatedStreams extends Topology {
         byte[] key = forward.record().key();
         SpecificRecord value = forward.record().value();
         byte[] bytes = sink.values.serialize(AggregatorDriver.name(sink.topic), value);
-        checkSize(sink.topic.suffix(), bytes.length + (key == null ? 0 : key.length));
+        checkSize(sink.topic.suffix(), length(bytes) + length(key));
         for (int partition : partitions(sink, key, value)) {
           Place place = new Place(sink.topic, partition);
           transaction.add(new Output(place, key, bytes, forward.record().headers()));
         }
       }
       surroundings.context.resetForwards();
+    }
+
+    private static int length(byte[] bytes) {
+      return bytes == null ? 0 : bytes.length;
     }
 
     private List<Integer> partitions(Sink sink, byte[] key, SpecificRecord value) {
@@ -222,6 +228,11 @@ final class SimulatedStreams extends Topology {
       if (!needsCommit) {
         return;
       }
+      if (!hasRead) {
+        // Kafka cannot fence a transaction without offsets, so a former owner could commit it, too.
+        assertThat(transaction).allMatch(out -> out.place.topic().isInternal());
+        assertThat(surroundings.content()).isEqualTo(changelog.getLast());
+      }
       Set<Place> places = new LinkedHashSet<>();
       for (Output out : transaction) {
         log.records.append(
@@ -234,6 +245,7 @@ final class SimulatedStreams extends Topology {
       changelog.getLast().forEach((key, value) -> checkSize(key, key.length() + value.length));
       transaction.clear();
       needsCommit = false;
+      hasRead = false;
     }
 
     /** Ends the task, and aborts its open transaction. */
@@ -246,6 +258,7 @@ final class SimulatedStreams extends Topology {
       transaction.clear();
       surroundings.context.scheduledPunctuators().forEach(CapturedPunctuator::cancel);
       needsCommit = false;
+      hasRead = false;
     }
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.aggregator.simulation;
 
 import static io.coppice.aggregator.AggregatorDriver.DEADLINE;
 import static io.coppice.aggregator.simulation.SimulatedLog.SERDES;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
@@ -377,7 +378,7 @@ final class Simulation {
     assertThat(rejects)
         .extracting(RejectedRecord::getDetail)
         .as("errors in Coppice")
-        .noneMatch(detail -> detail.startsWith("Its check failed"));
+        .noneMatch(detail -> detail.startsWith("Coppice failed"));
     if (!hasLostState) {
       assertThat(meters.get("coppice.aggregator.rebuilds").counter().count()).isZero();
       assertThat(rejects)
@@ -398,6 +399,10 @@ final class Simulation {
   }
 
   private List<String> output() {
-    return OUTPUT.stream().flatMap(t -> log.all(t).stream()).map(RawRecord::position).toList();
+    return OUTPUT.stream()
+        .flatMap(topic -> log.all(topic).stream())
+        .filter(record -> new String(record.key(), UTF_8).startsWith("run-")) // odd runs never end
+        .map(RawRecord::position)
+        .toList();
   }
 }

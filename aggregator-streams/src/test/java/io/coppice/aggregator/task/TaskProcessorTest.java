@@ -52,6 +52,7 @@ class TaskProcessorTest {
           TaskProcessorTest.this.setup,
           "store",
           "rejects",
+          "wake-ups",
           List.of(Topic.AGENTS),
           List.of(Topic.ROUNDS));
     }
