@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.schemas.RejectedRecord;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogPosition;
@@ -11,6 +10,7 @@ import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunFinished;
