@@ -234,7 +234,8 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   static UpdateSubmitted submission(RunDefinition run, int round, String agent) {
-    return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(1).build();
+    long weight = run.isPrivate() && !run.keepers().contains(agent) ? run.samplesPerRound() : 1;
+    return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(weight).build();
   }
 
   /** The basis of updates before any round is open. */
