@@ -49,11 +49,16 @@ final class SubmissionVerifier implements AutoCloseable {
   /** Rounds whose admitted updates have no verdict, because their sum was given up. */
   private final Set<Integer> dropped = new HashSet<>();
 
-  /** The {@linkplain #isEarly early} submissions that were matched with a rejection. */
-  private final List<Submission> rejectedEarly = new ArrayList<>();
+  /** The rejections that were matched with an {@linkplain #isEarly early} submission. */
+  private final List<EarlyMatch> rejectedEarly = new ArrayList<>();
 
   /** When the first round opened, in milliseconds; 0 until a round has closed. */
   private long firstOpenedAt;
+
+  /**
+   * @param fits whether the rejection would also fit another submission
+   */
+  private record EarlyMatch(Submission early, Predicate<Submission> fits) {}
 
   private record Submission(LogRecord record, UpdateSubmitted value, ByteBuffer digest) {}
 
@@ -144,7 +149,10 @@ final class SubmissionVerifier implements AutoCloseable {
                             "The log does not have the rejected submission of agent %s.",
                             rejected.getAgentId())));
     if (isEarly(submission)) {
-      rejectedEarly.add(submission);
+      rejectedEarly.add(
+          new EarlyMatch(
+              submission,
+              other -> other.digest().equals(submission.digest()) && fits(rejected, agent, other)));
     }
     if (submission.value().getRound() != rejected.getRound()
         || !submission.value().getAgentId().equals(rejected.getAgentId())) {
@@ -269,12 +277,18 @@ final class SubmissionVerifier implements AutoCloseable {
    * The digest does not cover the signature, so a forged submission may have that of a genuine one.
    */
   private Optional<Submission> taken(UpdateRejected rejected, Agent agent, long until) {
-    boolean forged = rejected.getReason() == RejectReason.BAD_SIGNATURE;
     ByteBuffer digest = rejected.getSubmissionDigest();
-    // A sender that has not joined yet has no key, so its signature was not checked.
-    boolean unchecked = agent == null || rejected.getReason() == RejectReason.NOT_A_PARTICIPANT;
-    return take(digest, until, s -> unchecked || isSigned(s.value(), agent) != forged)
+    return take(digest, until, s -> fits(rejected, agent, s))
         .or(() -> take(digest, until, any -> true));
+  }
+
+  /** Whether a submission is signed as its rejection implies. */
+  private static boolean fits(UpdateRejected rejected, Agent agent, Submission submission) {
+    // A sender that has not joined yet has no key, so its signature was not checked.
+    return agent == null
+        || rejected.getReason() == RejectReason.NOT_A_PARTICIPANT
+        || isSigned(submission.value(), agent)
+            != (rejected.getReason() == RejectReason.BAD_SIGNATURE);
   }
 
   /** Takes the submission with a digest. Reads on if necessary, but not beyond a time. */
@@ -347,7 +361,7 @@ final class SubmissionVerifier implements AutoCloseable {
   }
 
   private void checkNobodyWasPassedOver(ClosedRound round, long last) {
-    rejectedEarly.removeIf(early -> passRejectionToCopy(early, last));
+    rejectedEarly.removeIf(match -> passRejectionToCopy(match, last));
     for (Submission submission : waiting.headMap(last).values()) {
       if (isEarly(submission)) {
         continue;
@@ -368,14 +382,14 @@ final class SubmissionVerifier implements AutoCloseable {
    * If an early submission was sent again, and the copy has no verdict, the coordinator has ignored
    * the early one and rejected the copy. Returns whether that is so.
    */
-  private boolean passRejectionToCopy(Submission early, long last) {
+  private boolean passRejectionToCopy(EarlyMatch match, long last) {
     Optional<Submission> copy =
         waiting.headMap(last).values().stream()
-            .filter(other -> !isEarly(other) && other.value().equals(early.value()))
+            .filter(other -> !isEarly(other) && match.fits.test(other))
             .findFirst();
     if (copy.isPresent()) {
       waiting.remove(copy.get().record().offset());
-      waiting.put(early.record().offset(), early);
+      waiting.put(match.early.record().offset(), match.early);
     }
     return copy.isPresent();
   }
