@@ -11,7 +11,7 @@
   </parent>
   <artifactId>coppice-fuzz-tests</artifactId>
   <name>Coppice: fuzz tests</name>
-  <!-- Jazzer's agent stays in the JVM and rewrites classes, so no other tests share this module. -->
+  <!-- Jazzer's agent stays in the JVM and rewrites classes, so this module has no other tests. -->
   <description>Fuzzes what parses a partner's bytes.</description>
 
   <properties>

@@ -40,12 +40,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A processor that never writes a ledger entry or an aggregate twice, wherever the consumer group's
- * offsets are. No record stops it. If its store is lost or outdated, it rebuilds it from the log.
+ * offsets are. It rejects a record whose handling fails, and rebuilds a lost or outdated store.
  */
 /*
  * Exactly-once processing keeps offsets, store and output in step only while Kafka keeps all three.
- * But offsets expire, operators reset them, and changelogs get deleted. So the log is the truth, the
- * store is a cache of it, and the group's offsets are only a hint:
+ * But offsets expire, operators reset them, and changelogs get deleted. So the log is the truth,
+ * the store is a cache of it, and the group's offsets are only a hint:
  *
  * - The store has the position in each input. Records before it are skipped.
  * - The task numbers the evidence that it writes, in a header. If the log has a higher number than

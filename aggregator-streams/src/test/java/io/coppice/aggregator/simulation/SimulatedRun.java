@@ -68,8 +68,8 @@ import java.util.stream.Stream;
  * with the real rules and the real fold, but their updates are random numbers.
  */
 /*
- * They help the aggregator no more than the real ones. An agent sends an update once, and again only
- * after a rejection. So a run never ends if the aggregator forgets something.
+ * They help the aggregator no more than the real ones. An agent sends an update once, and again
+ * only after a rejection. So a run never ends if the aggregator forgets something.
  *
  * Keys and pads follow from the seed, so that a history can be replayed bit for bit.
  */
