@@ -1,8 +1,8 @@
 package clinic;
 
 import com.google.common.base.Splitter;
-import io.coppice.learning.predict.Model;
-import io.coppice.learning.predict.Prediction;
+import io.coppice.inference.Model;
+import io.coppice.inference.Prediction;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.Question;
 import java.nio.file.Path;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.predict.Model;
-import io.coppice.learning.predict.Prediction;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.inference.Model;
+import io.coppice.inference.Prediction;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

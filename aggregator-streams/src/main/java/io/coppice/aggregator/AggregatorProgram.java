@@ -1,7 +1,7 @@
 package io.coppice.aggregator;
 
+import io.coppice.common.user.UserError;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;

@@ -1,7 +1,7 @@
 package io.coppice.aggregator;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Shards;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Shards;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.ShardDigest;

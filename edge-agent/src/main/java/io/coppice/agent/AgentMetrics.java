@@ -1,7 +1,7 @@
 package io.coppice.agent;
 
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.ParameterLayout;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.ParameterLayout;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.schemas.CostProfile;

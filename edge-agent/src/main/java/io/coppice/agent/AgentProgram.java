@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
@@ -12,7 +13,6 @@ import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;

@@ -1,8 +1,8 @@
 package io.coppice.agent;
 
+import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.RunFacts;
-import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.run.AgentData;

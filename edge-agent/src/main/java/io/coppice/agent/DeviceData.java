@@ -1,15 +1,15 @@
 package io.coppice.agent;
 
 import io.coppice.common.random.SplitMix64;
+import io.coppice.common.user.UserError;
 import io.coppice.consent.SchemaStore;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.partition.HoldOut;
-import io.coppice.learning.data.partition.Partitioner;
-import io.coppice.learning.data.partition.Partitioners;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
+import io.coppice.data.Dataset;
+import io.coppice.data.partition.HoldOut;
+import io.coppice.data.partition.Partitioner;
+import io.coppice.data.partition.Partitioners;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
 import io.coppice.run.AgentData;
-import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;

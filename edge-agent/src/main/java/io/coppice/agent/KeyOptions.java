@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.Signatures;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AbsenceReason;

@@ -1,8 +1,8 @@
 package io.coppice.agent;
 
-import io.coppice.learning.engine.WarmUp;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
+import io.coppice.engine.WarmUp;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.Device;

@@ -3,8 +3,8 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.Terms;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.IOException;

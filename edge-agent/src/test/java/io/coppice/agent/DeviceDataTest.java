@@ -3,9 +3,9 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.common.user.UserError;
+import io.coppice.data.Dataset;
 import io.coppice.run.AgentData;
-import io.coppice.run.user.UserError;
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;

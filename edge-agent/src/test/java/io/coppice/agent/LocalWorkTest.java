@@ -2,11 +2,11 @@ package io.coppice.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.CostModel;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
+import io.coppice.pruning.CostModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;

@@ -3,9 +3,9 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.aggregation.IntegerSum;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.Dataset;
+import io.coppice.engine.aggregation.IntegerSum;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;

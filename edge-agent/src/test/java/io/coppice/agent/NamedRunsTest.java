@@ -2,9 +2,9 @@ package io.coppice.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;

@@ -2,10 +2,10 @@ package io.coppice.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.RandomMask;
-import io.coppice.learning.pruning.LargestImportance;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.RandomMask;
+import io.coppice.pruning.LargestImportance;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Values;
@@ -159,7 +159,7 @@ class UploadBytesTest {
   private static TrainingRun run(
       String network, int classes, TensorEncoding delta, TensorEncoding importance, Double share) {
     int layers =
-        new io.coppice.learning.nn.Architecture(network, 1, 28, 28, classes)
+        new io.coppice.engine.nn.Architecture(network, 1, 28, 28, classes)
             .layout()
             .prunable()
             .size();

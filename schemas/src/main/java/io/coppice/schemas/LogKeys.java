@@ -1,7 +1,7 @@
 package io.coppice.schemas;
 
 import io.coppice.common.Failures;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.regex.Pattern;

@@ -1,6 +1,6 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.learning.model.Shards;
+import io.coppice.engine.model.Shards;
 import io.coppice.run.ledger.ShardSum;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.DroppedSum;

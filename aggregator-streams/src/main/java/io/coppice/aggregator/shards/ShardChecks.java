@@ -3,7 +3,7 @@ package io.coppice.aggregator.shards;
 import static io.coppice.run.Fault.fault;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
 import io.coppice.run.ledger.ShardValues;

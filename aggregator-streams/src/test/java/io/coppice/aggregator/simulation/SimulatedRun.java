@@ -3,8 +3,8 @@ package io.coppice.aggregator.simulation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.AggregatorDriver;
-import io.coppice.learning.aggregation.IntegerSum;
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.aggregation.IntegerSum;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Agent;

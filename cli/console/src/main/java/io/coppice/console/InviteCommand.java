@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.Roster;
 import io.coppice.host.Withdrawal;
@@ -7,7 +8,6 @@ import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.relay.Invitation;
-import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.BootService;
@@ -8,7 +9,6 @@ import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.run.relay.Invitation;
-import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -1,8 +1,8 @@
 package io.coppice.console;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
-import io.coppice.learning.pruning.MaskDecisionCase;
-import io.coppice.run.user.UserError;
+import io.coppice.pruning.MaskDecisionCase;
 import java.nio.file.Path;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;

@@ -2,12 +2,12 @@ package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.ImageFit;
-import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.nn.Shape;
+import io.coppice.data.Dataset;
+import io.coppice.data.ImageFit;
+import io.coppice.data.PixelScaling;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.nn.Shape;
 import io.coppice.planner.Overrides;
 import io.coppice.run.LogData;
 import java.awt.image.BufferedImage;

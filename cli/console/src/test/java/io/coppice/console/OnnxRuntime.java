@@ -4,7 +4,7 @@ import ai.onnxruntime.OnnxTensor;
 import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import java.nio.FloatBuffer;
 import java.nio.file.Path;
 import java.util.Map;

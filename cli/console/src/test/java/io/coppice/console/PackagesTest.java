@@ -2,6 +2,9 @@ package io.coppice.console;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.mapping;
+import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
@@ -11,8 +14,14 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.LocalDate;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /** The console uses all modules of the product, so this test sees them all. */
@@ -73,13 +82,59 @@ class PackagesTest {
     slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(PRODUCT);
   }
 
+  /** Java's module system forbids a package that is split between jars. */
+  @Test
+  void noTwoModulesShareAPackage() {
+    Map<String, Set<Path>> modulesByPackage = new TreeMap<>();
+    packagesByModule()
+        .forEach(
+            (module, packages) ->
+                packages.forEach(
+                    name ->
+                        modulesByPackage.computeIfAbsent(name, _ -> new TreeSet<>()).add(module)));
+
+    assertThat(modulesByPackage)
+        .containsKey("io.coppice.pruning")
+        .allSatisfy((name, modules) -> assertThat(modules).as(name).hasSize(1));
+  }
+
+  @Test
+  void packagesAreNamedAfterTheirModule() {
+    Map<String, String> otherRoots =
+        Map.of(
+            "aggregator-streams", "io.coppice.aggregator",
+            "edge-agent", "io.coppice.agent",
+            "pruning-service", "io.coppice.pruning.service",
+            "service-common", "io.coppice.service",
+            "service-micronaut", "io.coppice.service.micronaut",
+            "library", "clinic");
+
+    assertThat(packagesByModule())
+        .hasSizeGreaterThan(20)
+        .allSatisfy(
+            (module, packages) -> {
+              String name = module.getFileName().toString();
+              String root = otherRoots.getOrDefault(name, "io.coppice." + name);
+              assertThat(packages).as(name).allMatch(own -> (own + ".").startsWith(root + "."));
+            });
+  }
+
+  private static Map<Path, Set<String>> packagesByModule() {
+    Pattern source = Pattern.compile("(.+)/src/main/java/(.+)/[^/]+\\.java");
+    return Repository.files()
+        .map(file -> source.matcher(Repository.ROOT.relativize(file).toString()))
+        .filter(Matcher::matches)
+        .collect(
+            groupingBy(
+                match -> Path.of(match.group(1)),
+                mapping(match -> match.group(2).replace('/', '.'), toSet())));
+  }
+
   @Test
   void everyPackageSaysWhatItIsFor() {
     assertThat(
             Repository.files()
                 .filter(file -> file.toString().matches(".*/src/main/java/.*\\.java"))
-                // The stable API keeps this class in a package that core/data describes.
-                .filter(file -> !file.endsWith("DataFormatException.java"))
                 .map(file -> file.resolveSibling("package-info.java"))
                 .distinct())
         .isNotEmpty()

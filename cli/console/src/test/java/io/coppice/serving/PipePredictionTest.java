@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.console.CommandRun;
-import io.coppice.learning.data.table.TableOptions;
+import io.coppice.data.table.TableOptions;
 import io.coppice.testing.Await;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;

@@ -1,11 +1,11 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
 import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.coppice.audit;
 
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.EvidenceSource;

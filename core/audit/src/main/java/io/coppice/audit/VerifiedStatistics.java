@@ -1,8 +1,9 @@
 package io.coppice.audit;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.statistics.NoisyHistograms;
-import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.statistics.TableStatistics;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -12,7 +13,6 @@ import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.Digests;
 import java.time.Duration;
 import java.time.Instant;

@@ -2,7 +2,7 @@ package io.coppice.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.GaussianAccountant;

@@ -1,8 +1,8 @@
 package io.coppice.consent;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.table.SchemaDifference;
-import io.coppice.learning.nn.LayerSpec;
+import io.coppice.data.DataSpec;
+import io.coppice.data.table.SchemaDifference;
+import io.coppice.engine.nn.LayerSpec;
 import io.coppice.run.RunDefinition;
 import java.util.List;
 import java.util.Objects;

@@ -1,14 +1,14 @@
 package io.coppice.consent;
 
 import io.coppice.common.Shell;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Join;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.ConsentDecision.Refuse;
 import io.coppice.consent.ConsentDecision.Subject;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.table.ExpectedSchema;
-import io.coppice.learning.data.table.SchemaDifference;
+import io.coppice.data.table.ExpectedSchema;
+import io.coppice.data.table.SchemaDifference;
 import io.coppice.planner.Recipe;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;

@@ -2,7 +2,7 @@ package io.coppice.consent;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.util.Locale;
 import java.util.Optional;
 import picocli.CommandLine.Option;

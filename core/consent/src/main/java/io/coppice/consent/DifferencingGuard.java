@@ -2,12 +2,12 @@ package io.coppice.consent;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.RareValueSuppression;
-import io.coppice.learning.data.table.TableSamples;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.table.TableSamples;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.ContentDigest;
 import java.net.URLDecoder;

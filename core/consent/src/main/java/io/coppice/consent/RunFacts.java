@@ -1,6 +1,6 @@
 package io.coppice.consent;
 
-import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;

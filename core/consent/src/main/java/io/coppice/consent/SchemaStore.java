@@ -1,10 +1,10 @@
 package io.coppice.consent;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.table.AgreedSchema;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.table.AgreedSchema;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

@@ -1,8 +1,8 @@
 package io.coppice.consent;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.table.ValidationSplit;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
+import io.coppice.data.table.ValidationSplit;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import java.util.ArrayList;

@@ -5,12 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.table.SchemaDifference;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.table.SchemaDifference;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.planner.Facts;

@@ -1,7 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;

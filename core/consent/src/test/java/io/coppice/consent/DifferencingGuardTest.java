@@ -3,10 +3,10 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,11 +3,11 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.table.ExpectedSchema;
-import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.data.table.ExpectedSchema;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;

@@ -2,9 +2,9 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.data.Dataset;
+import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;

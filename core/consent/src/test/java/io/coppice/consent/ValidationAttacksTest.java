@@ -3,7 +3,7 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import java.io.IOException;

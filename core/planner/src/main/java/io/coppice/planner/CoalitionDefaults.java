@@ -9,11 +9,11 @@ import static io.coppice.run.settings.Settings.PARTNER_QUORUM;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.user.UserError;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.ShardKind;
 import java.time.Duration;
 import java.util.List;

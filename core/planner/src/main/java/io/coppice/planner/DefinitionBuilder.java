@@ -9,6 +9,7 @@ import static io.coppice.run.settings.Settings.PRIVACY;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Failures;
+import io.coppice.common.user.UserError;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.Problem;
@@ -18,7 +19,6 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Encodings;
 import io.coppice.schemas.Evaluation;

@@ -1,14 +1,14 @@
 package io.coppice.planner;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.statistics.NoisyHistograms;
-import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.statistics.TableStatistics;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrustedKey;

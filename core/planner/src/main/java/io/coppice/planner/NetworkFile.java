@@ -2,15 +2,15 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.FILE;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.nn.ActivationFunction;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.nn.Shape;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.engine.nn.ActivationFunction;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.OnnxNetwork;
-import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

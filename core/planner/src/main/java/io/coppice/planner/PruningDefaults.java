@@ -11,7 +11,7 @@ import static io.coppice.run.settings.Settings.TARGET_COST;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;

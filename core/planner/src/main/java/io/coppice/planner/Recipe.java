@@ -9,9 +9,9 @@ import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.RANGE;
 import static io.coppice.run.settings.Settings.ROUNDS;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.PiecewiseLinearEncoding;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;

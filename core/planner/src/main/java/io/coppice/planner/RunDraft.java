@@ -17,7 +17,7 @@ import static io.coppice.run.settings.Settings.SPREAD;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataSpec;
+import io.coppice.data.DataSpec;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;

@@ -6,10 +6,10 @@ import static io.coppice.run.settings.Settings.DELTA_ENCODING;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
-import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.common.user.UserError;
+import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.function.Consumer;

@@ -1,7 +1,7 @@
 package io.coppice.planner;
 
 import io.coppice.common.Figures;
-import io.coppice.learning.data.DataSpec;
+import io.coppice.data.DataSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;

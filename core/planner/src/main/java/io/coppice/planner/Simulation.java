@@ -5,8 +5,8 @@ import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.data.DataSpec;
+import io.coppice.data.RareValueSuppression;
 import io.coppice.run.Choice;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;

@@ -16,8 +16,8 @@ import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Moments;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Moments;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.ContinuedModel;

@@ -12,9 +12,9 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Moments;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.data.Dataset;
+import io.coppice.data.Moments;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;

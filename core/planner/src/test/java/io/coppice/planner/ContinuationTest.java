@@ -3,12 +3,12 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.PiecewiseLinearEncoding;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;

@@ -3,13 +3,13 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.coppice.common.user.UserError;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import java.util.Optional;

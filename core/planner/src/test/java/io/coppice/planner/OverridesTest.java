@@ -3,15 +3,16 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.InitialParameters;
-import io.coppice.learning.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
@@ -19,7 +20,6 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.EvaluationMode;
@@ -341,7 +341,7 @@ class OverridesTest {
   @ParameterizedTest
   @ValueSource(strings = {"none", "units"})
   void neuronsWithoutInputsAreCutFromTheStart(String policy) throws IOException {
-    io.coppice.learning.nn.Architecture network =
+    io.coppice.engine.nn.Architecture network =
         OnnxNetwork.read(NETWORKS.resolve("mlp_table.onnx")).architecture();
     Mask full = Mask.full(network.layout());
     BitSet first = full.bits(0);

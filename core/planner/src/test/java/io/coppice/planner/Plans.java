@@ -1,8 +1,8 @@
 package io.coppice.planner;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;

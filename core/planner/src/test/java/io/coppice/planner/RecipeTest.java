@@ -2,10 +2,10 @@ package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;

@@ -1,9 +1,9 @@
 package io.coppice.run;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.RareValueSuppression;
-import io.coppice.learning.data.table.ValidationSplit;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.table.ValidationSplit;
 import java.util.BitSet;
 import java.util.Optional;
 import java.util.function.IntConsumer;

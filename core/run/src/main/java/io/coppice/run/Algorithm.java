@@ -3,9 +3,9 @@ package io.coppice.run;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataSpec;
+import io.coppice.data.DataSpec;
+import io.coppice.engine.model.ParameterLayout;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;

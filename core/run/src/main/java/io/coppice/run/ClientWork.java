@@ -1,8 +1,8 @@
 package io.coppice.run;
 
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.CostModel;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.CostModel;
 import java.util.List;
 import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;

@@ -3,12 +3,12 @@ package io.coppice.run;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ModelDefinition;

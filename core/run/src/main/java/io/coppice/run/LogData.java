@@ -1,12 +1,12 @@
 package io.coppice.run;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.ImageFit;
-import io.coppice.learning.data.ImageFormat;
-import io.coppice.learning.data.PiecewiseLinearEncoding;
-import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.Target;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.data.ImageFit;
+import io.coppice.data.ImageFormat;
+import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.PixelScaling;
+import io.coppice.data.Target;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.ColumnKind;
 import io.coppice.schemas.ColumnRamps;

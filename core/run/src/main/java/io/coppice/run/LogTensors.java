@@ -2,10 +2,10 @@ package io.coppice.run;
 
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;

@@ -1,6 +1,6 @@
 package io.coppice.run;
 
-import io.coppice.learning.model.Shards;
+import io.coppice.engine.model.Shards;
 
 /**
  * Number of values in an update, and how they are cut into shards.

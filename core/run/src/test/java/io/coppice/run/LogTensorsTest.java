@@ -3,9 +3,9 @@ package io.coppice.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.Regrow;
 import io.coppice.schemas.TensorEncoding;

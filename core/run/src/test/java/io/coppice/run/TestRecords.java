@@ -1,10 +1,10 @@
 package io.coppice.run;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.Shards;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.Shards;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contribution;

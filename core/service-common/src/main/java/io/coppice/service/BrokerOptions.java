@@ -1,7 +1,7 @@
 package io.coppice.service;
 
 import io.coppice.common.Shell;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import java.nio.file.Files;
 import java.nio.file.Path;

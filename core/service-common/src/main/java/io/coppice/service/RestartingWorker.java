@@ -1,7 +1,7 @@
 package io.coppice.service;
 
 import io.coppice.common.Backoff;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.RunContext;
 import io.micrometer.core.instrument.Counter;
 import java.time.Duration;

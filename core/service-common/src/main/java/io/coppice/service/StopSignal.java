@@ -1,6 +1,6 @@
 package io.coppice.service;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.concurrent.Callable;

@@ -1,6 +1,6 @@
 package io.coppice.service;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import java.util.Optional;
 import picocli.CommandLine.Option;

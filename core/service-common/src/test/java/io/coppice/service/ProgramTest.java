@@ -3,8 +3,8 @@ package io.coppice.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.user.UserError;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -2,12 +2,12 @@ package io.coppice.host;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
+import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
-import io.coppice.pruning.PruningService;
-import io.coppice.pruning.PruningService.TestData;
+import io.coppice.pruning.service.PruningService;
+import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;

@@ -1,12 +1,12 @@
 package io.coppice.host;
 
 import io.coppice.common.Shell;
+import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;

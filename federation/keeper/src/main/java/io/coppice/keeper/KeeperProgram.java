@@ -1,6 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.common.LockFile;
+import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.PartnerHome;
@@ -9,7 +10,6 @@ import io.coppice.consent.Terms;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;

@@ -1,9 +1,9 @@
 package io.coppice.page;
 
+import io.coppice.common.user.UserError;
 import io.coppice.page.live.LiveLog;
 import io.coppice.page.web.PageAccess;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
 import io.micronaut.runtime.server.EmbeddedServer;

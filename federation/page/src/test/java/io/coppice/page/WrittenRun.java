@@ -1,6 +1,6 @@
 package io.coppice.page;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;

@@ -1,6 +1,7 @@
 package io.coppice.partner;
 
 import io.coppice.common.Shell;
+import io.coppice.common.user.UserError;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Subject;
@@ -20,7 +21,6 @@ import io.coppice.run.relay.KeyWords;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
 import java.time.Duration;

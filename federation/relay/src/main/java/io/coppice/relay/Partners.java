@@ -3,10 +3,10 @@ package io.coppice.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.WholeFile;
+import io.coppice.common.user.UserError;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;

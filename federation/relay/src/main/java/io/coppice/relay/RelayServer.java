@@ -2,12 +2,12 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.user.UserError;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.Wire;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;

@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
 import io.coppice.common.WholeFile;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.FileAlreadyExistsException;

@@ -1,12 +1,12 @@
 package io.coppice.serving;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.predict.Model;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.inference.Model;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -2,10 +2,10 @@ package io.coppice.serving;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.learning.data.image.Box;
-import io.coppice.learning.data.image.Frame;
-import io.coppice.learning.data.image.ImageInput;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
+import io.coppice.data.image.Box;
+import io.coppice.data.image.Frame;
+import io.coppice.data.image.ImageInput;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,7 +2,7 @@ package io.coppice.serving;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;

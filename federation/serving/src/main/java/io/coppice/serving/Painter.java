@@ -1,7 +1,7 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.image.Box;
-import io.coppice.learning.data.image.Frame;
+import io.coppice.data.image.Box;
+import io.coppice.data.image.Frame;
 import java.text.Normalizer;
 import java.util.HexFormat;
 import java.util.Locale;

@@ -1,11 +1,11 @@
 package io.coppice.serving;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.table.Row;
-import io.coppice.learning.data.table.RowWindows;
-import io.coppice.learning.data.table.TextRecords;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.data.table.Row;
+import io.coppice.data.table.RowWindows;
+import io.coppice.data.table.TextRecords;
 import io.coppice.serving.RecordPredictor.Answer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

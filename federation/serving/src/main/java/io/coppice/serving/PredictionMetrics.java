@@ -1,7 +1,7 @@
 package io.coppice.serving;
 
 import io.coppice.common.Figures;
-import io.coppice.learning.predict.Prediction;
+import io.coppice.inference.Prediction;
 import io.coppice.service.Health;
 import io.coppice.service.HealthServer;
 import io.coppice.service.Meters;

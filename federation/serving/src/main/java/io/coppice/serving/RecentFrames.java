@@ -1,6 +1,6 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.image.Frame;
+import io.coppice.data.image.Frame;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.zip.CRC32C;

@@ -1,13 +1,13 @@
 package io.coppice.serving;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.table.Drift;
-import io.coppice.learning.data.table.Row;
-import io.coppice.learning.data.table.RowReader;
-import io.coppice.learning.data.table.RowWindows;
-import io.coppice.learning.data.table.TableOptions;
-import io.coppice.learning.predict.Prediction;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.table.Drift;
+import io.coppice.data.table.Row;
+import io.coppice.data.table.RowReader;
+import io.coppice.data.table.RowWindows;
+import io.coppice.data.table.TableOptions;
+import io.coppice.inference.Prediction;
 import java.io.PrintWriter;
 import java.util.HashSet;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.coppice.serving;
 
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
-import io.coppice.learning.data.Notation;
-import io.coppice.learning.predict.Prediction;
+import io.coppice.data.Notation;
+import io.coppice.inference.Prediction;
 import java.util.function.Consumer;
 
 /** The smoothed answer for a region, or for the whole frame. It tells when that changes. */

@@ -1,8 +1,8 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.image.Box;
-import io.coppice.learning.predict.Model;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
+import io.coppice.data.image.Box;
+import io.coppice.inference.Model;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

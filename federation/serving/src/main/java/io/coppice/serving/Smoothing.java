@@ -1,6 +1,6 @@
 package io.coppice.serving;
 
-import io.coppice.learning.predict.Prediction;
+import io.coppice.inference.Prediction;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Objects;

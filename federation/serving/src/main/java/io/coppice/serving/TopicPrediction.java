@@ -1,16 +1,16 @@
 package io.coppice.serving;
 
-import static io.coppice.learning.data.table.TextRecords.HEADER;
+import static io.coppice.data.table.TextRecords.HEADER;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.Backoff;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.table.AvroRows;
-import io.coppice.learning.data.table.RowWindows;
-import io.coppice.learning.data.table.TextRecords;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.data.table.AvroRows;
+import io.coppice.data.table.RowWindows;
+import io.coppice.data.table.TextRecords;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.RegistryException;

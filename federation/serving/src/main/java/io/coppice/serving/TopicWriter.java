@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.time.Duration;

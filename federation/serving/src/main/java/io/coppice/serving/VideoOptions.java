@@ -1,6 +1,6 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.image.Box;
+import io.coppice.data.image.Box;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

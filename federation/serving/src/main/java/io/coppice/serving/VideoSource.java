@@ -2,7 +2,7 @@ package io.coppice.serving;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.io.File;
 import java.net.URLEncoder;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.image.Frame;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
+import io.coppice.data.image.Frame;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package io.coppice.benchmarks;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;

@@ -1,6 +1,6 @@
 package io.coppice.benchmarks;
 
-import io.coppice.learning.aggregation.IntegerSum;
+import io.coppice.engine.aggregation.IntegerSum;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;

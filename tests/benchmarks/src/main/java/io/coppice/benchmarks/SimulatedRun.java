@@ -2,8 +2,8 @@ package io.coppice.benchmarks;
 
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Preconditions;
-import io.coppice.learning.aggregation.IntegerSum;
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.aggregation.IntegerSum;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.LocalPartners;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;

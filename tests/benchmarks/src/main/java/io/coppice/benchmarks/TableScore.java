@@ -1,8 +1,8 @@
 package io.coppice.benchmarks;
 
 import io.coppice.common.CoppiceVersion;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;

@@ -2,8 +2,8 @@ package io.coppice.example;
 
 import static io.coppice.common.Preconditions.format;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;

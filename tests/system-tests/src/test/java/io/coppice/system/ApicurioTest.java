@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.learning.data.source.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.schemas.ClusterConfig;

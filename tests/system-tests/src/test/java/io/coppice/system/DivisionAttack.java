@@ -1,7 +1,7 @@
 package io.coppice.system;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ShardKind;

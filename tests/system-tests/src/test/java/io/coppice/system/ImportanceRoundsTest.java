@@ -2,10 +2,10 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.InitialParameters;
+import io.coppice.data.BatchSequence;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.InitialParameters;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.run.LogTensors;

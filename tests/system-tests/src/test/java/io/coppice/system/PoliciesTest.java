@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;

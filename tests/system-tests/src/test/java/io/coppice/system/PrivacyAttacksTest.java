@@ -2,11 +2,11 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Split;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;

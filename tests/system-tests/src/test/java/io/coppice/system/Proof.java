@@ -2,9 +2,9 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogPosition;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.common.WholeFile;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.trainer.Nd4jTrainer;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.audit.SignedPast;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ShardSum;

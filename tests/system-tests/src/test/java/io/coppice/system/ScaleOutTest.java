@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.observe.AggregatorGroup;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Split;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.ClusterConfig;

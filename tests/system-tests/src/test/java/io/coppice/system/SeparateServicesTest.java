@@ -8,7 +8,7 @@ import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.host.HostServices;
 import io.coppice.keeper.KeeperProgram;
-import io.coppice.pruning.PruningService;
+import io.coppice.pruning.service.PruningService;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;

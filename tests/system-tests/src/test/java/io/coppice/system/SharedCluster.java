@@ -1,8 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
 import java.nio.file.Path;

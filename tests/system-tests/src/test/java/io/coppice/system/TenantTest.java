@@ -11,7 +11,7 @@ import io.coppice.console.CommandRun;
 import io.coppice.console.access.AccessTable;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.embedded.SharedBroker;
-import io.coppice.pruning.PruningProgram;
+import io.coppice.pruning.service.PruningProgram;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.service.Program;
 import io.coppice.testing.Await;

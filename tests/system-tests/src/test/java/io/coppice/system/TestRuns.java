@@ -1,8 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.pruning.CostModel;
-import io.coppice.learning.pruning.CostModels;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.pruning.CostModel;
+import io.coppice.pruning.CostModels;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Encodings;
 import io.coppice.schemas.Evaluation;

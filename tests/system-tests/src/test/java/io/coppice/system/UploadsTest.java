@@ -3,10 +3,10 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.pruning.MagnitudePruning;
+import io.coppice.data.BatchSequence;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.pruning.MagnitudePruning;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;

@@ -1,6 +1,6 @@
 package io.coppice.console.access;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

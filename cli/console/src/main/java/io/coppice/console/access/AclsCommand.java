@@ -1,7 +1,7 @@
 package io.coppice.console.access;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.service.BrokerOptions;
 import java.nio.file.Path;

@@ -2,13 +2,13 @@ package io.coppice.console.audit;
 
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFormatException;
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,16 +1,16 @@
 package io.coppice.console.benchmark;
 
 import io.coppice.common.Figures;
+import io.coppice.common.user.ReportFile;
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.ProgressLine;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network.LayerChoice;
+import io.coppice.data.Dataset;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network.LayerChoice;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.training.Predictor;
-import io.coppice.run.user.ReportFile;
-import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;

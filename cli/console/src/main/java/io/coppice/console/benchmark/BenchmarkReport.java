@@ -3,7 +3,7 @@ package io.coppice.console.benchmark;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.learning.engine.Network.LayerChoice;
+import io.coppice.engine.Network.LayerChoice;
 import java.util.List;
 
 /** The comparison as a JSON document. */

@@ -7,9 +7,9 @@ import static io.coppice.common.Figures.digits;
 
 import io.coppice.common.TextTable;
 import io.coppice.console.common.LoggedModel;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Target;
-import io.coppice.learning.engine.Network.LayerChoice;
+import io.coppice.data.Dataset;
+import io.coppice.data.Target;
+import io.coppice.engine.Network.LayerChoice;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

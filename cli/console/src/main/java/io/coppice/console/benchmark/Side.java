@@ -1,6 +1,6 @@
 package io.coppice.console.benchmark;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.Predictor;
 import java.util.ArrayList;
 import java.util.List;

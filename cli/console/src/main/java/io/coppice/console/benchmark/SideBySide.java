@@ -2,7 +2,7 @@ package io.coppice.console.benchmark;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.Predictor;
 import java.util.function.DoubleConsumer;
 

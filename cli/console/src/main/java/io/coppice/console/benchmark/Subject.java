@@ -1,7 +1,7 @@
 package io.coppice.console.benchmark;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.Network.LayerChoice;
+import io.coppice.data.Dataset;
+import io.coppice.engine.Network.LayerChoice;
 import io.coppice.learning.export.TrainedModel;
 import java.util.List;
 

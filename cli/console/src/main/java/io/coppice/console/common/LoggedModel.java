@@ -2,13 +2,13 @@ package io.coppice.console.common;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.user.UserError;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;

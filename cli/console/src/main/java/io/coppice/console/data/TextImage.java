@@ -1,6 +1,6 @@
 package io.coppice.console.data;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import java.io.PrintWriter;
 
 /** Draws an image in a terminal, from dark to bright. Each character shows two rows of pixels. */

@@ -1,7 +1,7 @@
 package io.coppice.console.join;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
-import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.coppice.console.join;
 
 import io.coppice.consent.RunConsent;
-import io.coppice.learning.data.Notation;
+import io.coppice.data.Notation;
 import io.coppice.partner.Approver;
 import io.coppice.partner.Question;
 import io.coppice.run.privacy.GaussianAccountant;

@@ -1,14 +1,14 @@
 package io.coppice.console.model;
 
+import io.coppice.common.user.ReportFile;
+import io.coppice.common.user.UserError;
 import io.coppice.console.benchmark.Benchmark;
 import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.Subcommand;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.run.user.ReportFile;
-import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

@@ -1,16 +1,16 @@
 package io.coppice.console.model;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.LoggedModel;
+import io.coppice.data.Dataset;
 import io.coppice.experiments.demo.Demo;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.predict.PhotoChecks;
+import io.coppice.inference.PhotoChecks;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.user.UserError;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -1,9 +1,9 @@
 package io.coppice.console.model;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
-import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.time.Instant;
 import picocli.CommandLine.Command;

@@ -1,13 +1,13 @@
 package io.coppice.console.model;
 
 import io.coppice.common.TextTable;
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
-import io.coppice.learning.data.DataFiles;
-import io.coppice.learning.data.image.Box;
-import io.coppice.learning.data.table.TableOptions;
+import io.coppice.data.DataFiles;
+import io.coppice.data.image.Box;
+import io.coppice.data.table.TableOptions;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
-import io.coppice.run.user.UserError;
 import io.coppice.service.HealthServer;
 import io.coppice.service.StopSignal;
 import io.coppice.serving.CurrentModel;

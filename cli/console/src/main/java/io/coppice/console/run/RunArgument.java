@@ -1,9 +1,9 @@
 package io.coppice.console.run;
 
 import io.coppice.common.Figures;
+import io.coppice.common.user.UserError;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import java.util.List;
 import picocli.CommandLine.Parameters;

@@ -1,8 +1,8 @@
 package io.coppice.console.run;
 
+import io.coppice.common.user.UserError;
 import io.coppice.host.RunControl;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
 import io.coppice.service.ClusterOptions;

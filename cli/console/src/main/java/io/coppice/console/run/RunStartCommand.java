@@ -1,6 +1,7 @@
 package io.coppice.console.run;
 
 import io.coppice.common.Shell;
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunStarter;
@@ -8,7 +9,6 @@ import io.coppice.planner.Overrides;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;

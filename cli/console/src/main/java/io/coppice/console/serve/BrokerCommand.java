@@ -1,8 +1,8 @@
 package io.coppice.console.serve;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
 import io.coppice.embedded.EmbeddedBroker;
-import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

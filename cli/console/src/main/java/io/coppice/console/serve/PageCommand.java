@@ -1,11 +1,11 @@
 package io.coppice.console.serve;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.page.PageServer;
 import io.coppice.page.web.PageAccess;
-import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,6 +1,6 @@
 package io.coppice.console.tail;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

@@ -1,5 +1,6 @@
 package io.coppice.console.tail;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
@@ -7,7 +8,6 @@ import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordSource;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Topic;
 import io.coppice.service.StopSignal;

@@ -1,6 +1,6 @@
 package io.coppice.console.tail;
 
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.LogTensors;
 import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;

@@ -3,7 +3,7 @@ package io.coppice.console.access;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Repository;
 import java.net.InetAddress;

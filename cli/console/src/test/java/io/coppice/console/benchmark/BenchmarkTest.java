@@ -2,13 +2,13 @@ package io.coppice.console.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
-import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.List;

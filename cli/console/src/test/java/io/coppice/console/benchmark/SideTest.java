@@ -2,12 +2,12 @@ package io.coppice.console.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.nn.Shape;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.nn.Shape;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.coppice.console.tail;
 
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.AggregateShard;

@@ -3,12 +3,12 @@ package io.coppice.experiments.federation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.statistics.NoisyHistograms;
-import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;

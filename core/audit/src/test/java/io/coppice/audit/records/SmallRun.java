@@ -1,8 +1,8 @@
 package io.coppice.audit.records;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.Shards;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.Shards;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AggregateShard;

@@ -1,12 +1,12 @@
 package io.coppice.learning.export;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.LayerStack;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.onnx.OnnxNetwork;
-import io.coppice.learning.pruning.CompactStack;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
+import io.coppice.pruning.CompactStack;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 
 /**
  * Removes the channels and neurons that nothing reads, or whose value is constant. The outputs stay

@@ -1,13 +1,13 @@
 package io.coppice.learning.export;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.Axis;
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.nn.Shape;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.Axis;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Shape;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Optional;

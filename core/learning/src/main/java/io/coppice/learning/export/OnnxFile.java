@@ -2,15 +2,15 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Target;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Target;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.CalibrationGraph;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.PreparationGraph;

@@ -2,11 +2,11 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.format;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Notation;
-import io.coppice.learning.data.Target;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.nn.LayerStack;
+import io.coppice.data.Dataset;
+import io.coppice.data.Notation;
+import io.coppice.data.Target;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Predictor;

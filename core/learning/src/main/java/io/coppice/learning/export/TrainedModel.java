@@ -2,16 +2,16 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.image.ImageInput;
-import io.coppice.learning.data.image.Images;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.PixelScaling;
+import io.coppice.data.image.ImageInput;
+import io.coppice.data.image.Images;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.training.Predictor;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.nn.ActivationFunction;
-import io.coppice.learning.nn.LayerSpec;
+import io.coppice.engine.nn.ActivationFunction;
+import io.coppice.engine.nn.LayerSpec;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -4,7 +4,7 @@ import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.learning.nn.Shape;
+import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;

@@ -2,7 +2,7 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.common.Numbers.floats;
 
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;

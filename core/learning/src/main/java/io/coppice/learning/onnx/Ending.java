@@ -1,6 +1,6 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.learning.nn.Loss;
+import io.coppice.engine.nn.Loss;
 import java.util.Optional;
 
 /** The last operator of a file, after the logits. Coppice trains on the logits themselves. */

@@ -3,10 +3,10 @@ package io.coppice.learning.onnx;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.ActivationFunction;
-import io.coppice.learning.nn.KaimingUniform;
-import io.coppice.learning.nn.LayerSpec;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.ActivationFunction;
+import io.coppice.engine.nn.KaimingUniform;
+import io.coppice.engine.nn.LayerSpec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumMap;

@@ -1,8 +1,8 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.learning.nn.ActivationFunction;
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.learning.nn.LayerSpec.Activation;
+import io.coppice.engine.nn.ActivationFunction;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.LayerSpec.Activation;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.DoubleUnaryOperator;

@@ -2,8 +2,8 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.image.Images;
-import io.coppice.learning.nn.Shape;
+import io.coppice.data.image.Images;
+import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;

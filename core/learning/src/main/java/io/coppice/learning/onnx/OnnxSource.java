@@ -3,7 +3,7 @@ package io.coppice.learning.onnx;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.coppice.learning.data.DataFormatException;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.StringStringEntryProto;

@@ -1,13 +1,13 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.array.NumpyArrays;
-import io.coppice.learning.engine.Collect;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.nn.Loss;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.array.NumpyArrays;
+import io.coppice.engine.Collect;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Loss;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.OptionalDouble;

@@ -3,7 +3,7 @@ package io.coppice.learning.onnx;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.nn.LayerSpec;
+import io.coppice.engine.nn.LayerSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.DoubleBinaryOperator;

@@ -2,8 +2,8 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.learning.nn.Shape;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.Shape;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

@@ -1,10 +1,10 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.array.NumpyArray;
-import io.coppice.learning.data.array.NumpyArrays;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor.Role;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.array.NumpyArray;
+import io.coppice.data.array.NumpyArrays;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor.Role;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -2,7 +2,7 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.nn.Axis;
+import io.coppice.engine.nn.Axis;
 import java.util.Arrays;
 import java.util.List;
 

@@ -1,13 +1,13 @@
 package io.coppice.learning.solve;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 import java.nio.DoubleBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;

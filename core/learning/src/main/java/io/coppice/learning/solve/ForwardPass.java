@@ -1,11 +1,11 @@
 package io.coppice.learning.solve;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.LayerStack;
+import io.coppice.data.Dataset;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.LayerStack;
 
 /** Runs images through a network one by one, and shows what its layers read. Not thread-safe. */
 final class ForwardPass implements AutoCloseable {

@@ -3,12 +3,12 @@ package io.coppice.learning.solve;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.pruning.CompactStack;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.pruning.CompactStack;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

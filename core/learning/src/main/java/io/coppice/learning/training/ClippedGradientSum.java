@@ -1,8 +1,8 @@
 package io.coppice.learning.training;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.CompactStack;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.CompactStack;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;

@@ -2,13 +2,13 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.pruning.CompactStack;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Loss;
+import io.coppice.pruning.CompactStack;
 import java.util.Optional;
 
 /**

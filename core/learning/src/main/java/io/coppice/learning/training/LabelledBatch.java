@@ -2,11 +2,11 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.nn.Shape;
+import io.coppice.data.Dataset;
+import io.coppice.engine.Network;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.Shape;
 import java.util.List;
 
 /** One batch of samples with its targets, outputs and loss. The buffers are reused. */

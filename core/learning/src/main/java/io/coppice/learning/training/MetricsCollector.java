@@ -1,7 +1,7 @@
 package io.coppice.learning.training;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Target;
+import io.coppice.data.Dataset;
+import io.coppice.data.Target;
 import java.util.Arrays;
 import java.util.List;
 import java.util.OptionalDouble;

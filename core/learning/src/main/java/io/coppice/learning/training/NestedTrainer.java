@@ -1,13 +1,13 @@
 package io.coppice.learning.training;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.Collect;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.pruning.CompactStack;
-import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.data.Dataset;
+import io.coppice.engine.Collect;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
+import io.coppice.pruning.CompactStack;
+import io.coppice.pruning.UnitMasks;
 import java.util.function.BooleanSupplier;
 
 /**

@@ -2,12 +2,12 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
+import io.coppice.data.Dataset;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;

@@ -1,10 +1,10 @@
 package io.coppice.learning.training;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.CpuClock;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
+import io.coppice.data.Dataset;
+import io.coppice.engine.CpuClock;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 

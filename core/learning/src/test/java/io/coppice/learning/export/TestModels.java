@@ -1,12 +1,12 @@
 package io.coppice.learning.export;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.nn.Loss;
+import io.coppice.data.DataSpec;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Loss;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

@@ -2,19 +2,19 @@ package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.PixelScaling;
+import io.coppice.data.DataSpec;
+import io.coppice.data.PixelScaling;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.Shape;
 import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.InitialParameters;
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;

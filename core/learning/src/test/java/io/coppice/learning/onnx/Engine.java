@@ -1,10 +1,10 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.LayerStack;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.onnx.proto.ModelProto;
 
 /** Computes any graph that {@link GraphReader} reads with our engine, classifier or not. */

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.data.DataFormatException;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;

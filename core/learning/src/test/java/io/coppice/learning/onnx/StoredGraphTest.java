@@ -2,11 +2,11 @@ package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.RandomMask;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.RandomMask;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.training.CostProfiler.Profile;
 import io.coppice.learning.training.CostProfiler.Timed;
 import java.time.Duration;

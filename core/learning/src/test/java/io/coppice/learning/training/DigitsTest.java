@@ -2,15 +2,15 @@ package io.coppice.learning.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.InitialParameters;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.pruning.MagnitudePruning;
+import io.coppice.data.BatchSequence;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.engine.nn.Loss;
+import io.coppice.pruning.MagnitudePruning;
 import io.coppice.testing.Repository;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.RandomMask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.InitialParameters;
-import io.coppice.learning.nn.Loss;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.RandomMask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.engine.nn.Loss;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.data.Target;
+import io.coppice.data.Target;
 import java.util.List;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;

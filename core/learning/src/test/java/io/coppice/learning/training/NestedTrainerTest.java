@@ -3,12 +3,12 @@ package io.coppice.learning.training;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.InitialParameters;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.engine.nn.Loss;
+import io.coppice.pruning.UnitMasks;
 import java.util.Arrays;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;

@@ -1,9 +1,9 @@
 package io.coppice.learning.training;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Loss;
-import io.coppice.learning.nn.ReferenceNetwork;
+import io.coppice.data.Dataset;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.ReferenceNetwork;
 
 /** Local training in double precision, exactly as the algorithm is described. */
 final class ReferenceTrainer {

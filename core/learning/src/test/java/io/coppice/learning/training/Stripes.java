@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import java.util.Random;
 
 /**

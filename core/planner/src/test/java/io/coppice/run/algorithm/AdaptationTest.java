@@ -2,12 +2,12 @@ package io.coppice.run.algorithm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.partition.Partitioners;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.BatchSequence;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.partition.Partitioners;
+import io.coppice.data.source.Datasets;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.planner.Overrides;

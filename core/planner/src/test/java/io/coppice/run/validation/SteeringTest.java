@@ -2,7 +2,7 @@ package io.coppice.run.validation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;

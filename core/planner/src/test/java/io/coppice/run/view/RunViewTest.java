@@ -3,13 +3,13 @@ package io.coppice.run.view;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.Growth;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
+import io.coppice.pruning.Growth;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.run.ledger.RunState;

@@ -2,8 +2,8 @@ package io.coppice.run.algorithm;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.nn.InitialParameters;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.nn.InitialParameters;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;

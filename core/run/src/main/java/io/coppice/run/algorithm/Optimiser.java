@@ -1,6 +1,6 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;

@@ -2,8 +2,9 @@ package io.coppice.run.algorithm;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.ParameterLayout;
+import io.coppice.common.user.UserError;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.ParameterLayout;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
@@ -20,7 +21,6 @@ import io.coppice.run.UpdateShape;
 import io.coppice.run.Values;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.MaskPublished;

@@ -6,8 +6,8 @@ import static io.coppice.schemas.RejectReason.MALFORMED;
 import static io.coppice.schemas.RejectReason.WRONG_MASK;
 import static io.coppice.schemas.RejectReason.WRONG_SHAPE;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;

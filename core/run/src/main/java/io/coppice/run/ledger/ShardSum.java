@@ -1,7 +1,7 @@
 package io.coppice.run.ledger;
 
-import io.coppice.learning.aggregation.IntegerSum;
-import io.coppice.learning.aggregation.WeightedSum;
+import io.coppice.engine.aggregation.IntegerSum;
+import io.coppice.engine.aggregation.WeightedSum;
 import io.coppice.run.LogTensors;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.schemas.Contributor;

@@ -3,11 +3,11 @@ package io.coppice.run.log;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Failures;
+import io.coppice.common.user.UserError;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.settings.DefinitionValidator;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;

@@ -1,7 +1,7 @@
 package io.coppice.run.model;
 
-import io.coppice.learning.encoding.Encoding;
-import io.coppice.learning.model.Shards;
+import io.coppice.engine.encoding.Encoding;
+import io.coppice.engine.model.Shards;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;

@@ -3,11 +3,11 @@ package io.coppice.run.model;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
-import io.coppice.learning.pruning.Growth;
+import io.coppice.pruning.Growth;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;

@@ -1,6 +1,6 @@
 package io.coppice.run.model;
 
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;

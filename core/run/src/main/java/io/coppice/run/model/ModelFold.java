@@ -1,8 +1,8 @@
 package io.coppice.run.model;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;

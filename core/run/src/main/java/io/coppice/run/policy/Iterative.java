@@ -1,9 +1,9 @@
 package io.coppice.run.policy;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.DecisionRounds;
-import io.coppice.learning.pruning.IterativePruning;
-import io.coppice.learning.pruning.MagnitudePruning;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.DecisionRounds;
+import io.coppice.pruning.IterativePruning;
+import io.coppice.pruning.MagnitudePruning;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;

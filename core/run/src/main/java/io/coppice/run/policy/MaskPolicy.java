@@ -2,7 +2,7 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;

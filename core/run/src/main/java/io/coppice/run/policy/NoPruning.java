@@ -1,6 +1,6 @@
 package io.coppice.run.policy;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.TrainingRun;

@@ -3,10 +3,10 @@ package io.coppice.run.policy;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.CostModel;
-import io.coppice.learning.pruning.MagnitudePruning;
-import io.coppice.learning.pruning.OnlineDensity;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.CostModel;
+import io.coppice.pruning.MagnitudePruning;
+import io.coppice.pruning.OnlineDensity;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;

@@ -2,9 +2,9 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.pruning.DecisionRounds;
-import io.coppice.learning.pruning.MaskDecision;
-import io.coppice.learning.pruning.ReconfigurationSchedule;
+import io.coppice.pruning.DecisionRounds;
+import io.coppice.pruning.MaskDecision;
+import io.coppice.pruning.ReconfigurationSchedule;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.schemas.DecisionSchedule;

@@ -1,7 +1,7 @@
 package io.coppice.run.policy;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.CostModel;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.CostModel;
 import io.coppice.run.RunDefinition;
 import java.util.Optional;
 

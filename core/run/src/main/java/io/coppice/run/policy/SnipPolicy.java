@@ -1,6 +1,6 @@
 package io.coppice.run.policy;
 
-import io.coppice.learning.pruning.Snip;
+import io.coppice.pruning.Snip;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;

@@ -2,9 +2,9 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.Settings;

@@ -2,14 +2,14 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.LayerStack;
-import io.coppice.learning.pruning.DecisionRounds;
-import io.coppice.learning.pruning.UnitDecision;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.pruning.DecisionRounds;
+import io.coppice.pruning.UnitDecision;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;

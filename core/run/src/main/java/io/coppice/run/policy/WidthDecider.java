@@ -1,7 +1,7 @@
 package io.coppice.run.policy;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.UnitMasks;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.Steering;
 import io.coppice.run.validation.Steering.Validity;

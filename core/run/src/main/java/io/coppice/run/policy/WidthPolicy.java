@@ -2,8 +2,8 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.UnitMasks;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;

@@ -1,6 +1,6 @@
 package io.coppice.run.privacy;
 
-import io.coppice.learning.encoding.Encoding;
+import io.coppice.engine.encoding.Encoding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.MaskPublished;
 import java.nio.ByteBuffer;

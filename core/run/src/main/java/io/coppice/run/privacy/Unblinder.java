@@ -1,6 +1,6 @@
 package io.coppice.run.privacy;
 
-import io.coppice.learning.aggregation.IntegerSum;
+import io.coppice.engine.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;

@@ -3,7 +3,7 @@ package io.coppice.run.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.WholeFile;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;

@@ -1,6 +1,6 @@
 package io.coppice.run.relay;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;

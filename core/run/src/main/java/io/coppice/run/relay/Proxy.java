@@ -2,7 +2,7 @@ package io.coppice.run.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.URLDecoder;

@@ -1,9 +1,9 @@
 package io.coppice.run.settings;
 
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.pruning.CostModel;
-import io.coppice.learning.pruning.CostModels;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.pruning.CostModel;
+import io.coppice.pruning.CostModels;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;

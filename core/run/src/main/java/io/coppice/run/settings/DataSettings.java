@@ -1,7 +1,7 @@
 package io.coppice.run.settings;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
 import io.coppice.run.LogData;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;

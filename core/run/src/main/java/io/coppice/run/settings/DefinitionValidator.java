@@ -2,9 +2,9 @@ package io.coppice.run.settings;
 
 import static io.coppice.schemas.DecisionUpload.NOTHING;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.ParameterLayout;
+import io.coppice.data.DataSpec;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.ParameterLayout;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;

@@ -2,9 +2,9 @@ package io.coppice.run.settings;
 
 import static io.coppice.common.Preconditions.unless;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.nn.LayerStack;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.TrainingRun;

@@ -1,6 +1,6 @@
 package io.coppice.run.settings;
 
-import io.coppice.learning.nn.Shape;
+import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;

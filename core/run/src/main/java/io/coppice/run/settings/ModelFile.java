@@ -1,12 +1,12 @@
 package io.coppice.run.settings;
 
 import static io.coppice.common.Preconditions.checkArgument;
-import static io.coppice.learning.nn.Loss.BCE_WITH_LOGITS;
-import static io.coppice.learning.nn.Loss.SOFTMAX_CROSS_ENTROPY;
+import static io.coppice.engine.nn.Loss.BCE_WITH_LOGITS;
+import static io.coppice.engine.nn.Loss.SOFTMAX_CROSS_ENTROPY;
 
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.CompactModel;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.ImportedNetwork;

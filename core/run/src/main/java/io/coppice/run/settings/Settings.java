@@ -6,7 +6,7 @@ import static io.coppice.run.SettingType.duration;
 import static io.coppice.run.SettingType.number;
 import static io.coppice.run.SettingType.whole;
 
-import io.coppice.learning.nn.Architecture;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;

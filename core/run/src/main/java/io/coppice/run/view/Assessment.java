@@ -4,9 +4,9 @@ import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.learning.data.ImageFit;
-import io.coppice.learning.data.Notation;
-import io.coppice.learning.data.image.Images;
+import io.coppice.data.ImageFit;
+import io.coppice.data.Notation;
+import io.coppice.data.image.Images;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.Steering;
 import io.coppice.run.validation.ValidationCurve;

@@ -1,7 +1,7 @@
 package io.coppice.run.view;
 
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;

@@ -1,7 +1,7 @@
 package io.coppice.run.view;
 
 import io.coppice.common.Figures;
-import io.coppice.learning.pruning.CostModel;
+import io.coppice.pruning.CostModel;
 import io.coppice.run.Fault;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;

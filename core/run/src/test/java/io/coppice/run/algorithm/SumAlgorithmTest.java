@@ -3,8 +3,8 @@ package io.coppice.run.algorithm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;

@@ -3,7 +3,7 @@ package io.coppice.run.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.run.ledger.LedgerEvent;

@@ -3,12 +3,12 @@ package io.coppice.run.model;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.PiecewiseLinearEncoding;
-import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.Target;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.PixelScaling;
+import io.coppice.data.Target;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;

@@ -3,8 +3,8 @@ package io.coppice.run.model;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.DecisionRounds;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.DecisionRounds;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;

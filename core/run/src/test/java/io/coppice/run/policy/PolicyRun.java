@@ -1,8 +1,8 @@
 package io.coppice.run.policy;
 
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.pruning.CostModel;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.pruning.CostModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;

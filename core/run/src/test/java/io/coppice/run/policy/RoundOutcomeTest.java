@@ -2,7 +2,7 @@ package io.coppice.run.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.CloseReason;

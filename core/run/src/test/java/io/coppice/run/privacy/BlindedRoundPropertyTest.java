@@ -2,8 +2,8 @@ package io.coppice.run.privacy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.aggregation.IntegerSum;
-import io.coppice.learning.model.Shards;
+import io.coppice.engine.aggregation.IntegerSum;
+import io.coppice.engine.model.Shards;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;

@@ -2,7 +2,7 @@ package io.coppice.run.privacy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.aggregation.IntegerSum;
+import io.coppice.engine.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;

@@ -3,7 +3,7 @@ package io.coppice.run.relay;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Map;

@@ -2,9 +2,9 @@ package io.coppice.run.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.PixelScaling;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.PixelScaling;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;

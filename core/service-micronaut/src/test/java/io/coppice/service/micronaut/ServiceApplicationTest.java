@@ -3,7 +3,7 @@ package io.coppice.service.micronaut;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import io.coppice.service.Health;
 import io.coppice.service.HealthServer;
 import io.coppice.testing.FreePorts;

@@ -3,7 +3,7 @@ package io.coppice.page.live;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.LogPosition;

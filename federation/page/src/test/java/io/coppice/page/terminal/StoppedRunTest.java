@@ -3,7 +3,7 @@ package io.coppice.page.terminal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;

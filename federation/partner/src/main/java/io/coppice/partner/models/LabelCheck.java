@@ -3,9 +3,9 @@ package io.coppice.partner.models;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.table.MappingAdvice;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.table.MappingAdvice;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;

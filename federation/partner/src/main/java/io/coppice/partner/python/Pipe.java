@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.PlainText;
-import io.coppice.run.user.UserError;
+import io.coppice.common.user.UserError;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;

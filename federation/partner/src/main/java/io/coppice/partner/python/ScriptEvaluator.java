@@ -1,6 +1,7 @@
 package io.coppice.partner.python;
 
-import io.coppice.learning.model.Mask;
+import io.coppice.common.user.UserError;
+import io.coppice.engine.model.Mask;
 import io.coppice.partner.trainer.VerifiedWeights;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -12,7 +13,6 @@ import io.coppice.run.log.RunRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;

@@ -3,7 +3,7 @@ package io.coppice.partner.python;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Figures;
-import io.coppice.learning.model.Mask;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;

@@ -3,9 +3,9 @@ package io.coppice.partner.trainer;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.pruning.LargestImportance;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
+import io.coppice.pruning.LargestImportance;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;

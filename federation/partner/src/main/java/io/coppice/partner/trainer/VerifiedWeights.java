@@ -3,9 +3,9 @@ package io.coppice.partner.trainer;
 import io.coppice.audit.Lineage;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
+import io.coppice.common.user.UserError;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.user.UserError;
 import java.util.function.Consumer;
 
 /** Gives an owner's own network only weights that pass the checks of a partner's current model. */

@@ -2,12 +2,12 @@ package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Scores;
 import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;

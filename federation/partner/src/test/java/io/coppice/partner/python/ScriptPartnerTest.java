@@ -3,7 +3,7 @@ package io.coppice.partner.python;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.model.ParameterLayout;
+import io.coppice.engine.model.ParameterLayout;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EvaluationMode;

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.ParameterLayout;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.schemas.MaskPublished;

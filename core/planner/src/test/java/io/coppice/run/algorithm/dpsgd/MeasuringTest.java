@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Target;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.model.Mask;
+import io.coppice.data.Dataset;
+import io.coppice.data.Target;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
+import io.coppice.engine.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;

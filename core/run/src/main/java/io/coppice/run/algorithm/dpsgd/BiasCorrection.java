@@ -1,7 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.learning.data.Target;
-import io.coppice.learning.model.ParameterTensor;
+import io.coppice.data.Target;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import java.util.Map;

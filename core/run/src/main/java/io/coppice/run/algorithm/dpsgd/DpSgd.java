@@ -1,6 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;

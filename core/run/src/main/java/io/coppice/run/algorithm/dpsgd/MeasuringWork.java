@@ -1,6 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
 import io.coppice.learning.training.Scores;
 import io.coppice.run.AgentData;

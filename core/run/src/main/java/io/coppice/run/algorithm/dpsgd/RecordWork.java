@@ -1,6 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.ClientUpdate;

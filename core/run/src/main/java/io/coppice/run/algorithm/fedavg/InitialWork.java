@@ -1,7 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.common.Figures;
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;

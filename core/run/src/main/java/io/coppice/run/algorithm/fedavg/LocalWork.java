@@ -1,12 +1,12 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.common.Figures;
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.Network;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.LargestImportance;
+import io.coppice.data.BatchSequence;
+import io.coppice.data.Dataset;
+import io.coppice.engine.Network;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.LocalUpdate;
+import io.coppice.pruning.LargestImportance;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;

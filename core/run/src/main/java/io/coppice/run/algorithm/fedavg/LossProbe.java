@@ -1,9 +1,9 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.MagnitudePruning;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.pruning.MagnitudePruning;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.schemas.ProbeLosses;

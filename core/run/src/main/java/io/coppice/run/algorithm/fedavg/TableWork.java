@@ -1,11 +1,11 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.data.BatchSequence;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.NestedTrainer;
+import io.coppice.pruning.UnitMasks;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;

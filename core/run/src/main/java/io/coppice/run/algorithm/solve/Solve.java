@@ -4,9 +4,9 @@ import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.learning.data.Dataset;
+import io.coppice.data.Dataset;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.solve.NoveltyDetector;
@@ -133,7 +133,7 @@ public final class Solve extends NetworkAlgorithm {
     problems.expect(
         defined.momentsPerParameter() == 0
             && !run.getTraining().getClassWeights()
-            && defined.loss() == io.coppice.learning.nn.Loss.SOFTMAX_CROSS_ENTROPY
+            && defined.loss() == io.coppice.engine.nn.Loss.SOFTMAX_CROSS_ENTROPY
             && defined.fleetQuantile().isEmpty(),
         Settings.ALGORITHM,
         "Algorithm solve takes no gradient steps; leave out training, model.loss and cost.");

@@ -1,9 +1,9 @@
 package io.coppice.run.algorithm.statistics;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.statistics.NoisyHistograms;
 import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;

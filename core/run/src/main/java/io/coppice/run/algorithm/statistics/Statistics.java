@@ -1,12 +1,13 @@
 package io.coppice.run.algorithm.statistics;
 
-import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.table.ExpectedSchema;
-import io.coppice.learning.data.table.ValueGroup;
-import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.data.statistics.TableStatistics;
+import io.coppice.data.table.ExpectedSchema;
+import io.coppice.data.table.ValueGroup;
 import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
@@ -15,7 +16,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.settings.DataSettings;
-import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;

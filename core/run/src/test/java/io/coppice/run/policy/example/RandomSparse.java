@@ -1,8 +1,8 @@
 package io.coppice.run.policy.example;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.learning.model.Mask;
-import io.coppice.learning.model.RandomMask;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.RandomMask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.Inheritance;

@@ -1,0 +1,102 @@
+package io.coppice.common.user;
+
+import static io.coppice.common.Preconditions.format;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.ZipException;
+
+/** A file has the wrong content. The message is one sentence for the user and names the file. */
+public final class DataFormatException extends IllegalArgumentException {
+
+  /** A path keeps only one slash of a URL's two. Connection strings have none. */
+  private static final Pattern ADDRESS =
+      Pattern.compile("(?i)(?<=^|/)(jdbc:|[a-z][\\w+.-]+:/)|\\b(password|pwd)=|:[^/]*@.*[:/(]");
+
+  private static final Pattern TOPIC = Pattern.compile("kafka:/+([\\w.-]+:\\d+)/([\\w.-]+)$");
+
+  public DataFormatException(String message, Object... arguments) {
+    super(format(message, arguments));
+  }
+
+  public DataFormatException(Throwable cause, String message, Object... arguments) {
+    super(format(message, arguments), cause);
+  }
+
+  /**
+   * Nothing is at a path. If it is an address instead, the message says how to get files from
+   * there. It never repeats an address, which may hold a password.
+   *
+   * @param what such as "file"
+   */
+  public static DataFormatException missing(String path, String what) {
+    Matcher address = ADDRESS.matcher(path);
+    if (!address.find()) {
+      return new DataFormatException("There is no %s %s.", what, path);
+    }
+    String scheme = address.group().toLowerCase(Locale.ROOT);
+    if (scheme.startsWith("kafka")) {
+      Matcher topic = TOPIC.matcher(path);
+      boolean isPlain = topic.find();
+      return new DataFormatException(
+          "Training data must be files, so export the topic first: with a sink connector (Avro or"
+              + " JSON), or with 'kafka-console-consumer.sh --bootstrap-server %s --topic %s"
+              + " --from-beginning --timeout-ms 10000 > rows.jsonl'.",
+          isPlain ? topic.group(1) : "HOST:PORT", isPlain ? topic.group(2) : "TOPIC");
+    }
+    if (scheme.matches("(https?|s?ftp|s3a?|gs|abfss?|hdfs|file):/")) {
+      return new DataFormatException(
+          "Coppice reads local files, not URLs, so download the data and give their path.");
+    }
+    return new DataFormatException(
+        "Coppice does not connect to databases, so export the table as CSV, JSON lines or Parquet"
+            + " and give that file%s.",
+        path.contains("postgres") ? "; in psql: \\copy TABLE to 'table.csv' csv header" : "");
+  }
+
+  /** A file does not fit into memory. */
+  public static DataFormatException tooLarge(String where, OutOfMemoryError e) {
+    return new DataFormatException(
+        e,
+        "%s needs more than the available memory, %,.0f MB: it has too many values, or its texts"
+            + " are too long.",
+        where,
+        Runtime.getRuntime().maxMemory() / 1e6);
+  }
+
+  /**
+   * A file cannot be read.
+   *
+   * @param where what the user calls it
+   */
+  public static DataFormatException unreadable(String where, IOException e) {
+    return new DataFormatException(
+        e,
+        switch (e) {
+          case NoSuchFileException _ -> missing(where, "file").getMessage();
+          case EOFException _ -> where + " is truncated.";
+          case JsonProcessingException wrong ->
+              where
+                  + " is not JSON: it breaks off, or has a mistake, in line "
+                  + (wrong.getLocation() == null ? 1 : wrong.getLocation().getLineNr())
+                  + ".";
+          case AccessDeniedException _ -> where + " cannot be read: there is no permission.";
+          // Errors of the operating system have no cause, and tell people what to do.
+          default ->
+              e instanceof ZipException || e.getCause() != null
+                  ? damaged(where)
+                  : where + " cannot be read: " + e.getMessage() + ".";
+        });
+  }
+
+  /** What libraries say about broken files helps nobody. */
+  public static String damaged(String where) {
+    return where + " is damaged, or has another format than its name says; copy or write it again.";
+  }
+}

@@ -1,2 +1,0 @@
-/** Errors that the user can fix. The name of this package is part of the stable API. */
-package io.coppice.run.user;

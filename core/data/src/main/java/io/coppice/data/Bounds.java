@@ -1,0 +1,99 @@
+package io.coppice.data;
+
+import java.util.Optional;
+import java.util.function.IntToDoubleFunction;
+
+/**
+ * Limits for the values of one input.
+ *
+ * @param high at least {@code low}
+ */
+public record Bounds(float low, float high) {
+
+  public static final Bounds NONE = new Bounds(Float.NEGATIVE_INFINITY, Float.POSITIVE_INFINITY);
+
+  /**
+   * The widest bounds that five people reach on each side; empty if fewer have a value.
+   *
+   * @param values by index of {@code persons}; NaN for a missing one
+   */
+  public static Optional<Bounds> of(IntToDoubleFunction values, long[] persons) {
+    Finder finder = new Finder();
+    for (int i = 0; i < persons.length; i++) {
+      float value = (float) values.applyAsDouble(i);
+      if (!Float.isNaN(value)) {
+        finder.add(persons[i], value);
+      }
+    }
+    return finder.find();
+  }
+
+  /** NaN counts as 0, because a crafted scaling can turn a single value into it. */
+  float clamp(float value) {
+    return Math.clamp(Float.isNaN(value) ? 0 : value, low, high);
+  }
+
+  /** Three times as wide. Values beyond these are wild: one alone could set a deviation. */
+  public Bounds widened() {
+    float span = high > low ? high - low : 0;
+    return new Bounds(low - span, high + span);
+  }
+
+  /** The same, but at least from {@code -size} to {@code size}. */
+  Bounds including(float size) {
+    return new Bounds(Math.min(low, -size), Math.max(high, size));
+  }
+
+  /** Finds the widest bounds that five people reach on each side (winsorising). */
+  static final class Finder {
+
+    private final Top highest = new Top();
+    private final Top lowest = new Top();
+
+    void add(long person, float value) {
+      float number = NONE.clamp(value);
+      highest.add(person, number);
+      lowest.add(person, -number);
+    }
+
+    /** Empty with fewer than five people. */
+    Optional<Bounds> find() {
+      if (highest.count < RareValueSuppression.MIN_PEOPLE) {
+        return Optional.empty();
+      }
+      float high = highest.values[highest.least];
+      return Optional.of(new Bounds(Math.min(-lowest.values[lowest.least], high), high));
+    }
+  }
+
+  /** The five people with the highest values. */
+  private static final class Top {
+
+    private final long[] persons = new long[RareValueSuppression.MIN_PEOPLE];
+    private final float[] values = new float[persons.length];
+    private int count;
+
+    /** Index of the lowest of them. */
+    private int least;
+
+    void add(long person, float value) {
+      if (count == values.length && value <= values[least]) {
+        return;
+      }
+      int at = 0;
+      while (at < count && persons[at] != person) {
+        at++;
+      }
+      if (at < count) {
+        values[at] = Math.max(values[at], value);
+      } else {
+        at = count < values.length ? count++ : least;
+        persons[at] = person;
+        values[at] = value;
+      }
+      for (int i = 0; i < count; i++) {
+        least = values[i] < values[least] ? i : least;
+      }
+    }
+  }
+}

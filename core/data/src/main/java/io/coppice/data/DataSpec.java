@@ -1,0 +1,357 @@
+package io.coppice.data;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.cfg.EnumFeature;
+import com.fasterxml.jackson.databind.exc.InvalidTypeIdException;
+import com.fasterxml.jackson.databind.exc.MismatchedInputException;
+import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * How all agents of a run prepare their data: the numbers of the classes, the columns of a table in
+ * the order of the network's inputs, and their scaling. No agent can derive it from its own data.
+ * {@link Dataset#preprocess} obeys it.
+ *
+ * <p>Its JSON is the group {@code data} in a run's file, and the metadata of a model's file.
+ *
+ * @param label the column with the classes; empty if every agent finds it by itself
+ * @param classes their names, in the order of the network's outputs; empty to predict a number
+ * @param shares how frequent each class is; empty if unknown
+ * @param columns of a table; empty for images and arrays
+ * @param ignored columns that no agent uses; only for people
+ * @param means of images and arrays, one per channel; empty if nothing is scaled
+ * @param deviations as many as {@code means}, not 0
+ * @param leftOut an agent whose data has a larger share of unusable samples does not take part;
+ *     null: the usual one
+ * @param pictures their size, colours and proportions; empty for the usual ones
+ * @param target the number to predict; empty for a class
+ * @param labelGaps cells of the label that mean a missing value; their rows are skipped
+ */
+@JsonInclude(JsonInclude.Include.NON_EMPTY)
+public record DataSpec(
+    Optional<String> label,
+    List<String> classes,
+    List<Double> shares,
+    List<Feature> columns,
+    List<String> ignored,
+    List<Double> means,
+    List<Double> deviations,
+    @JsonProperty("left-out") @JsonAlias("leftOut") Double leftOut,
+    @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
+    Optional<Target> target,
+    @JsonProperty("label-gaps") List<String> labelGaps) {
+
+  /** Usual limit for the share of unusable samples. */
+  public static final double USUAL_LEFT_OUT = 0.05;
+
+  /** A length in characters. */
+  public static final int LONGEST_NAME = 200;
+
+  private static final ObjectMapper JSON =
+      JsonMapper.builder()
+          .addModule(new Jdk8Module())
+          .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
+          .enable(EnumFeature.WRITE_ENUMS_TO_LOWERCASE)
+          .build();
+
+  /**
+   * Null means empty, as in JSON. Only the label must not be null.
+   *
+   * @throws IllegalArgumentException if a name occurs twice, or the lists do not match
+   */
+  public DataSpec {
+    classes = copy(classes);
+    labelGaps = copy(labelGaps);
+    shares = copy(shares);
+    columns = copy(columns);
+    ignored = copy(ignored);
+    means = copy(means);
+    deviations = copy(deviations);
+    pictures = Objects.requireNonNullElse(pictures, Optional.empty());
+    target = Objects.requireNonNullElse(target, Optional.empty());
+    leftOut = leftOut == null ? USUAL_LEFT_OUT : leftOut;
+    checkNames("class", classes);
+    checkNames("column", columns.stream().map(Feature::name).toList());
+    checkArgument(
+        shares.isEmpty() || classes.isEmpty() || shares.size() == classes.size(),
+        "There are %d shares for %d classes.",
+        shares.size(),
+        classes.size());
+    checkArgument(
+        shares.stream().allMatch(share -> share > 0 && share <= 1),
+        "The shares are %s; each must be above 0 and at most 1.",
+        shares);
+    checkArgument(
+        leftOut >= 0 && leftOut < 1, "The share left out is %s, not from 0 to below 1.", leftOut);
+    checkArgument(
+        target.isEmpty() || classes.isEmpty(), "Data has either classes or a number to predict.");
+    checkArgument(
+        means.size() == deviations.size(),
+        "There are %d means, but %d deviations.",
+        means.size(),
+        deviations.size());
+    checkArgument(
+        means.stream().allMatch(Double::isFinite)
+            && deviations.stream().allMatch(value -> Double.isFinite(value) && value != 0),
+        "The means are %s and the deviations %s; all must be finite, and no deviation 0.",
+        means,
+        deviations);
+  }
+
+  private static <T> List<T> copy(List<T> list) {
+    return list == null ? List.of() : List.copyOf(list);
+  }
+
+  private static void checkNames(String what, List<String> names) {
+    HashSet<String> seen = new HashSet<>();
+    for (String name : names) {
+      checkArgument(
+          name.length() <= LONGEST_NAME,
+          "The name of a %s has %d characters; it may have at most %d.",
+          what,
+          name.length(),
+          LONGEST_NAME);
+      checkArgument(
+          !name.isBlank() && !name.contains("\n"),
+          "The %s '%s' is not a valid name; each needs its own name.",
+          what,
+          name);
+      checkArgument(
+          seen.add(name), "The %s '%s' occurs twice; each needs its own name.", what, name);
+    }
+  }
+
+  /** For images and arrays whose values are not scaled. */
+  public static DataSpec ofClasses(List<String> classes) {
+    return ofTable(Optional.empty(), classes, List.of());
+  }
+
+  /** For data whose classes are numbers from 0 and whose values are not scaled. */
+  public static DataSpec numbered(int classes) {
+    return ofClasses(IntStream.range(0, classes).mapToObj(String::valueOf).toList());
+  }
+
+  /** For a table, still without classes or a number to predict. */
+  public static DataSpec ofColumns(
+      Optional<String> label, List<Feature> columns, List<String> ignored) {
+    return new DataSpec(label, null, null, columns, ignored, null, null, null, null, null, null);
+  }
+
+  /** For a table. */
+  public static DataSpec ofTable(
+      Optional<String> label, List<String> classes, List<Feature> columns) {
+    return new DataSpec(label, classes, null, columns, null, null, null, null, null, null, null);
+  }
+
+  /**
+   * Reads JSON. Numbers may be text, as in YAML.
+   *
+   * @throws IllegalArgumentException if a value is wrong; the message names it
+   */
+  public static DataSpec read(JsonNode json) {
+    checkArgument(json.isObject(), "The description of the data must be a group.");
+    try {
+      return JSON.treeToValue(json, DataSpec.class);
+    } catch (JsonMappingException e) {
+      throw new IllegalArgumentException(problem(e), e);
+    } catch (JsonProcessingException e) {
+      throw new IllegalArgumentException("The description of the data cannot be read.", e);
+    }
+  }
+
+  private static String problem(JsonMappingException e) {
+    if (e.getCause() instanceof IllegalArgumentException refusal) {
+      return refusal.getMessage();
+    }
+    String place =
+        e.getPath().stream()
+            .map(
+                step ->
+                    step.getFieldName() == null
+                        ? "[" + (step.getIndex() + 1) + "]"
+                        : "." + step.getFieldName())
+            .collect(Collectors.joining());
+    return switch (e) {
+      case UnrecognizedPropertyException unknown ->
+          String.format(
+              "There is no %s; choose from %s.",
+              place.substring(1),
+              unknown.getKnownPropertyIds().stream()
+                  .map(String::valueOf)
+                  .sorted()
+                  .collect(Collectors.joining(", ")));
+      case InvalidTypeIdException _ ->
+          place.substring(1) + " must have the kind number or category.";
+      case MismatchedInputException wrong ->
+          place.substring(1) + " must be " + allowed(wrong.getTargetType()) + ".";
+      default -> place.substring(1) + " is too large, or of another kind than it must be.";
+    };
+  }
+
+  private static String allowed(Class<?> type) {
+    if (type.isEnum()) {
+      return "one of "
+          + Arrays.stream(type.getEnumConstants())
+              .map(value -> value.toString().toLowerCase(Locale.ROOT))
+              .collect(Collectors.joining(", "));
+    }
+    if (Collection.class.isAssignableFrom(type)) {
+      return "a list such as [a, b]";
+    }
+    return type == String.class ? "a text" : type.isRecord() ? "a group" : "a number";
+  }
+
+  /** The JSON form, which omits empty fields. */
+  public ObjectNode toJson() {
+    return JSON.valueToTree(this);
+  }
+
+  /** The same for a network that scales its input itself. */
+  public DataSpec unscaled() {
+    List<Feature> raw = columns.stream().map(Feature::unscaled).toList();
+    return withColumns(raw).scaledBy(new PixelScaling(List.of(), List.of()));
+  }
+
+  /** The same with one input for each column of numbers. */
+  public DataSpec withoutRamps() {
+    return withRamps(_ -> Optional.empty());
+  }
+
+  /** The same, but scaled numbers without ramps end at three deviations from their mean. */
+  public DataSpec bounded() {
+    return withRamps(
+        n ->
+            n.ramps().isEmpty() && n.isScaled()
+                ? PiecewiseLinearEncoding.around(n.mean(), n.deviation())
+                : n.ramps());
+  }
+
+  /** The same, but to predict a number, each column with ramps also gets its linear input. */
+  public DataSpec withLinearInputs() {
+    return withRamps(n -> n.ramps().map(ramps -> ramps.withLinear(target.isPresent())));
+  }
+
+  private DataSpec withRamps(Function<Feature.Number, Optional<PiecewiseLinearEncoding>> ramps) {
+    List<Feature> changed =
+        columns.stream()
+            .map(c -> c instanceof Feature.Number number ? number.with(ramps.apply(number)) : c)
+            .toList();
+    return withColumns(changed);
+  }
+
+  /** The same with other codes for a missing label. */
+  public DataSpec withLabelGaps(List<String> codes) {
+    return edited(copy -> copy.labelGaps = codes);
+  }
+
+  /** The same with other columns. */
+  public DataSpec withColumns(List<Feature> other) {
+    return edited(copy -> copy.columns = other);
+  }
+
+  /** The same for images or arrays that are scaled like this. */
+  public DataSpec scaledBy(PixelScaling scaling) {
+    return edited(copy -> copy.scaling = scaling);
+  }
+
+  /** The same with other classes, and the share of each. */
+  public DataSpec with(List<String> names, List<Double> known) {
+    return edited(
+        copy -> {
+          copy.classes = names;
+          copy.shares = known;
+        });
+  }
+
+  /** The same, but with a number to predict instead of classes. */
+  public DataSpec predicting(Target number) {
+    return with(List.of(), List.of()).edited(copy -> copy.target = Optional.of(number));
+  }
+
+  /** The same for images in this format. */
+  public DataSpec with(ImageFormat format) {
+    return edited(copy -> copy.pictures = Optional.of(format));
+  }
+
+  /** The components that a copy may change. */
+  private final class Copy {
+    List<String> classes = classes();
+    List<Double> shares = shares();
+    List<Feature> columns = columns();
+    PixelScaling scaling = scaling();
+    Optional<ImageFormat> pictures = pictures();
+    Optional<Target> target = target();
+    List<String> labelGaps = labelGaps();
+  }
+
+  private DataSpec edited(Consumer<Copy> edit) {
+    Copy copy = new Copy();
+    edit.accept(copy);
+    return new DataSpec(
+        label,
+        copy.classes,
+        copy.shares,
+        copy.columns,
+        ignored,
+        copy.scaling.means(),
+        copy.scaling.deviations(),
+        leftOut,
+        copy.pictures,
+        copy.target,
+        copy.labelGaps);
+  }
+
+  /** Whether the classes are numbers from 0, which need no names. */
+  public boolean areNumbered() {
+    return target.isEmpty() && classes.equals(numbered(classes.size()).classes());
+  }
+
+  /** What happens to images with other proportions than the network's input. */
+  public ImageFit imageFit() {
+    return pictures.map(ImageFormat::fit).orElse(ImageFit.CROP);
+  }
+
+  /** Number of the network's outputs. */
+  public int outputs() {
+    return target.isPresent() ? 1 : classes.size();
+  }
+
+  /** Number of inputs for a row of a table; 0 if there are no columns. */
+  public int inputs() {
+    return columns.stream().mapToInt(Feature::inputs).sum();
+  }
+
+  /** The scaling of each channel of an image or an array; empty if nothing is scaled. */
+  public PixelScaling scaling() {
+    return new PixelScaling(means, deviations);
+  }
+
+  /** Names for a message; only the first of many. */
+  public static String listed(List<String> names) {
+    return names.size() <= 12
+        ? String.join(", ", names)
+        : String.join(", ", names.subList(0, 10)) + " and " + (names.size() - 10) + " more";
+  }
+}

@@ -1,0 +1,717 @@
+package io.coppice.data;
+
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.user.DataFormatException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * Labelled samples of one size: images, rows of a table, or windows of a time series. Immutable. A
+ * subset is a view that shares the values.
+ *
+ * <p>Values are in the order channel, row, column. The pixels of an image are in [0, 1], or
+ * normalised by channel. A feature of a table is a channel of one value.
+ *
+ * <p>Files name classes and columns. A run numbers and scales them: {@link #preprocess}.
+ */
+public final class Dataset {
+
+  private static final long MAX_CACHED_BYTES = 8 << 20;
+  private static final long CACHE_ENTRY_BYTES = 64;
+
+  private final Shape shape;
+  private final Samples samples;
+  private final Labels labels;
+  private final SampleGroups people;
+
+  /** Indices of this view's images. Null for all images. */
+  private final int[] view;
+
+  private final List<Diagnostic> notes;
+
+  /**
+   * The size of a data set's images, and its number of classes.
+   *
+   * @param channels 1 for grey, 3 for red, green, blue
+   * @param height rows
+   * @param width columns
+   * @param classes labels are in [0, classes)
+   */
+  public record Shape(int channels, int height, int width, int classes) {
+
+    public Shape {
+      List<Integer> all = List.of(channels, height, width, classes);
+      checkArgument(
+          Collections.min(all) >= 1, "The shape is %s; each number must be at least 1.", all);
+    }
+
+    /** Values in an image. */
+    public int sampleSize() {
+      return channels * height * width;
+    }
+
+    /** The lengths of the axes, without those of length 1. */
+    List<Integer> lengths() {
+      return Stream.of(channels, height, width).filter(length -> length > 1).toList();
+    }
+  }
+
+  public Dataset(Shape shape, Samples samples, Labels labels) {
+    this(shape, samples, labels, SampleGroups.of(samples, labels.ids().length, shape.sampleSize()));
+  }
+
+  public Dataset(Shape shape, Samples samples, Labels labels, SampleGroups people) {
+    this(shape, samples, labels, people, null, List.of());
+  }
+
+  private Dataset(
+      Shape shape,
+      Samples samples,
+      Labels labels,
+      SampleGroups people,
+      int[] view,
+      List<Diagnostic> notes) {
+    this.people = people;
+    this.shape = shape;
+    this.samples = samples;
+    this.labels = labels;
+    this.view = view;
+    this.notes = List.copyOf(notes);
+  }
+
+  /**
+   * Images with one byte per value; 255 becomes 1.
+   *
+   * @param pixels image after image: channel, row, column. Not copied, so the caller must not use
+   *     it again
+   * @param labels one label per image
+   * @throws IllegalArgumentException if the arrays do not match or a label is out of range
+   */
+  public static Dataset ofBytes(Shape shape, byte[] pixels, int[] labels) {
+    long needed = (long) labels.length * shape.sampleSize();
+    checkArgument(
+        pixels.length == needed, "The images have %d bytes, not %d.", pixels.length, needed);
+    Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
+    return new Dataset(shape, new Samples.OfBytes(pixels, shape.sampleSize()), numbered);
+  }
+
+  /**
+   * Images with one float per value.
+   *
+   * @param images one array per image: channel, row, column. Not copied, so the caller must not use
+   *     them again
+   * @param labels one label per image
+   * @throws IllegalArgumentException if the arrays do not match or a label is out of range
+   */
+  public static Dataset ofFloats(Shape shape, float[][] images, int[] labels) {
+    boolean fit = Arrays.stream(images).allMatch(image -> image.length == shape.sampleSize());
+    checkArgument(fit && images.length == labels.length, "Each label needs an image of %s.", shape);
+    Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
+    return new Dataset(shape, new Samples.OfFloats(images.clone()), numbered);
+  }
+
+  public int size() {
+    return view == null ? labels.ids().length : view.length;
+  }
+
+  /** Channels of an image: 1 for grey, 3 for red, green, blue. */
+  public int channels() {
+    return shape.channels();
+  }
+
+  public int height() {
+    return shape.height();
+  }
+
+  public int width() {
+    return shape.width();
+  }
+
+  /** Values in an image: channels x height x width. */
+  public int sampleSize() {
+    return shape.sampleSize();
+  }
+
+  /** Number of classes; labels are in [0, classes). */
+  public int classes() {
+    return shape.classes();
+  }
+
+  public Shape shape() {
+    return shape;
+  }
+
+  /**
+   * An image's label.
+   *
+   * @throws IndexOutOfBoundsException if there is no such image
+   */
+  public int label(int index) {
+    return (int) targetValue(index);
+  }
+
+  /**
+   * What a network should answer: the number of the class, or a scaled number ({@link #target}).
+   *
+   * @throws IndexOutOfBoundsException if there is no such sample
+   */
+  public float targetValue(int index) {
+    return labels.targetValue(position(index));
+  }
+
+  /** What people call a sample: the file of an image, else its position from 0. */
+  public String name(int index) {
+    return samples.name(position(index));
+  }
+
+  /**
+   * A hash that is equal for the samples of one person or thing. It comes from the column that
+   * names them, else from the sample's content. Names are easy to guess from it, so it must stay on
+   * this machine.
+   */
+  public long person(int sample) {
+    return people.person(position(sample));
+  }
+
+  /** Number of different {@linkplain #person people}. */
+  public int people() {
+    return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
+  }
+
+  /**
+   * The samples of each record: all with the same name, or a single one. Equal samples without a
+   * name stay apart, because they may be of different people.
+   */
+  public int[][] records() {
+    Map<Long, Integer> first = new HashMap<>();
+    return groupedBy(
+        i -> people.isNamed(position(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
+  }
+
+  /** Whether a column names the {@linkplain #person person} of a sample. */
+  public boolean isNamed(int sample) {
+    return people.isNamed(position(sample));
+  }
+
+  /** Which samples belong together, by {@link #position}. */
+  public SampleGroups grouping() {
+    return people;
+  }
+
+  /** The column that names people. */
+  public Optional<String> personColumn() {
+    return people.column();
+  }
+
+  /** Who counts as one of the {@link #people}, as sentences to append; empty without names. */
+  public String aboutPeople() {
+    return people
+        .column()
+        .map(
+            name ->
+                format(
+                    " All samples with the same %s count as one person. If that is wrong, name the"
+                        + " right column with 'together: COLUMN' in data.yaml, or write 'keep: [%1$s]'.",
+                    name))
+        .orElse(people.hasCrops() ? " All crops of one photo or track count as one." : "");
+  }
+
+  /** What counts as one of the {@link #records}, in a sentence. */
+  public String aboutRecords() {
+    int records = records().length;
+    if (people.column().isEmpty() && !people.hasCrops() && records == size()) {
+      return "Each sample counts as one record, so a person with several is protected less. If a"
+          + " column identifies people, add 'together: COLUMN' to data.yaml.";
+    }
+    return format(
+        "All %s count as one record; there are %,d.",
+        people.column().isEmpty() && people.hasCrops()
+            ? "crops of one photo or track"
+            : "samples with the same " + people.column().orElse("identifier"),
+        records);
+  }
+
+  /** The samples in groups that must stay together when the data is divided. */
+  public int[][] groups() {
+    int[] groups = people.groups();
+    return groupedBy(sample -> groups[position(sample)]);
+  }
+
+  /** The samples that have the same key, in the order of the data. */
+  public int[][] groupedBy(IntUnaryOperator key) {
+    Map<Integer, List<Integer>> groups = new LinkedHashMap<>();
+    for (int i = 0; i < size(); i++) {
+      groups.computeIfAbsent(key.applyAsInt(i), _ -> new ArrayList<>(1)).add(i);
+    }
+    return groups.values().stream()
+        .map(group -> group.stream().mapToInt(i -> i).toArray())
+        .toArray(int[][]::new);
+  }
+
+  /** What a person should know about how these samples are divided and tested. */
+  public List<Diagnostic> notesOnDividing(Dataset test) {
+    return people.notes(test.people);
+  }
+
+  /** Whether it is known what a network should answer. */
+  public boolean isKnown(int index) {
+    return labels.isKnown(position(index));
+  }
+
+  /** How much a sample counts in training; 1 unless the classes have weights. */
+  public float weight(int index) {
+    return labels.weight(position(index));
+  }
+
+  /** The number to predict; empty if it is a class. */
+  public Optional<Target> target() {
+    return labels.target();
+  }
+
+  /** The name of an image's class in the files; empty if it has none. */
+  public String className(int index) {
+    return labels.name(position(index));
+  }
+
+  /**
+   * Rows of a table's files that are no samples, by position from 0. None for other data, and for
+   * windows of several rows.
+   */
+  public BitSet leftOutRows() {
+    return samples.leftOutRows();
+  }
+
+  /** The names of the classes that occur. */
+  public Set<String> classNames() {
+    return IntStream.range(0, size()).mapToObj(this::className).collect(Collectors.toSet());
+  }
+
+  /** The source, which counts samples by {@link #position}. */
+  public Samples samples() {
+    return samples;
+  }
+
+  public Labels labels() {
+    return labels;
+  }
+
+  /** The {@link #position} of each sample. */
+  public int[] positions() {
+    return IntStream.range(0, size()).map(this::position).toArray();
+  }
+
+  /**
+   * For each sample, whom a figure would rest on: the first sample of its record. With fewer than
+   * five records, as from three machines, each sample counts.
+   */
+  public long[] sources() {
+    long[] sources = LongStream.range(0, size()).toArray();
+    int[][] records = records();
+    if (records.length >= RareValueSuppression.MIN_PEOPLE) {
+      for (int[] samples : records) {
+        Arrays.stream(samples).forEach(sample -> sources[sample] = samples[0]);
+      }
+    }
+    return sources;
+  }
+
+  Dataset with(Samples values, Labels answers) {
+    return with(values, channels(), answers, classes());
+  }
+
+  /** The same samples with other values or labels. */
+  private Dataset with(Samples values, int channels, Labels answers, int outputs) {
+    Shape changed = new Shape(channels, height(), width(), outputs);
+    return new Dataset(changed, values, answers, people, view, notes);
+  }
+
+  /** Whether a run may want these in another size and other colours. */
+  public boolean areResizable() {
+    return samples.areResizable();
+  }
+
+  /** What a person should know about these data, such as what was left out. */
+  public List<Diagnostic> notes() {
+    return notes;
+  }
+
+  /** The same data with further notes. */
+  public Dataset noting(List<Diagnostic> more) {
+    List<Diagnostic> all = Stream.concat(notes.stream(), more.stream()).toList();
+    return new Dataset(shape, samples, labels, people, view, all);
+  }
+
+  /** The names of the columns; empty if they have none. */
+  public List<String> features() {
+    return samples.features();
+  }
+
+  /** The owner's codes for a missing value in one of the {@link #features}. */
+  public List<String> gaps(String column) {
+    return samples.gaps(column);
+  }
+
+  /**
+   * Writes an image's {@link #sampleSize} values in the order channel, row, column.
+   *
+   * @param target takes the values from index {@code offset} on
+   * @throws IndexOutOfBoundsException if there is no such image, or {@code target} is too short
+   */
+  public void copySample(int index, float[] target, int offset) {
+    samples.copy(position(index), target, offset);
+  }
+
+  /**
+   * The same fitted samples, for training only. A small table then encodes each row once, because
+   * that takes longer than a pruned network needs to learn from it.
+   */
+  public Dataset cached() {
+    long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * sampleSize());
+    return samples.areImages() || bytes > MAX_CACHED_BYTES
+        ? this
+        : with(new Samples.Cached(samples, sampleSize(), new ConcurrentHashMap<>()), labels);
+  }
+
+  /** The same samples, but nobody learns from a column. */
+  public Dataset without(String column) {
+    return samples
+        .without(column)
+        .map(rest -> with(rest, rest.features().size(), labels, classes()))
+        .orElse(this);
+  }
+
+  /**
+   * What a sample has in a column; empty for a missing value.
+   *
+   * @throws DataFormatException if there is no such column
+   */
+  public String cell(int index, String column) {
+    return people.cell(position(index), column);
+  }
+
+  /**
+   * A view of some images in the given order. An image may occur more than once.
+   *
+   * @throws IndexOutOfBoundsException if there is no such image
+   */
+  public Dataset subset(int[] indices) {
+    int[] chosen = Arrays.stream(indices).map(this::position).toArray();
+    return new Dataset(shape, samples, labels, people, chosen, notes);
+  }
+
+  /** A view of the samples whose index passes a test. */
+  public Dataset where(IntPredicate isKept) {
+    int[] kept = IntStream.range(0, size()).filter(isKept).toArray();
+    return kept.length == size() ? this : subset(kept);
+  }
+
+  /** Whether a sample must add nothing to a sum. */
+  public boolean isWithheld(int index) {
+    return labels.withheld().get(position(index));
+  }
+
+  /**
+   * The same fitted samples. Those whose index passes a test are {@linkplain #isWithheld withheld},
+   * and lose their label.
+   */
+  public Dataset withholding(IntPredicate isChosen) {
+    int[] positions = IntStream.range(0, size()).filter(isChosen).map(this::position).toArray();
+    return new Dataset(shape, samples, labels.withholding(positions), people, view, notes);
+  }
+
+  /**
+   * The same samples without classes.
+   *
+   * @param problem why the classes are unknown
+   */
+  public Dataset withoutClasses(String problem) {
+    return with(samples, channels(), Labels.unknown(labels.ids().length, problem), classes());
+  }
+
+  /** Whether any sample has a class. */
+  public boolean hasClasses() {
+    return !labels.classes().isEmpty();
+  }
+
+  /**
+   * The same samples, to predict a number.
+   *
+   * @throws DataFormatException if a label is not a number
+   */
+  public Dataset predicting(Target target) {
+    return with(samples, channels(), labels.scaledBy(target), 1);
+  }
+
+  /**
+   * The same samples, with a weight for each class in training.
+   *
+   * @param weights by class number
+   */
+  public Dataset weighted(List<Double> weights) {
+    return new Dataset(shape, samples, labels.weighted(weights), people, view, notes);
+  }
+
+  /**
+   * The samples as a network takes them, as far as possible: images in its size and colours,
+   * signals with one channel after the other.
+   */
+  public Dataset shaped(io.coppice.engine.nn.Shape input, ImageFit fit) {
+    if (!features().isEmpty() && input.height() > 1) {
+      throw new DataFormatException(
+          "The run takes images, and these data are a table; name the folder with the images.");
+    }
+    Shape wanted = new Shape(input.channels(), input.height(), input.width(), shape.classes());
+    return samples
+        .shaped(shape, wanted, fit)
+        .map(suited -> new Dataset(wanted, suited, labels, people, view, notes))
+        .orElse(this);
+  }
+
+  /**
+   * The samples that have a class.
+   *
+   * @throws DataFormatException if nobody knows the classes
+   */
+  public Dataset labelled() {
+    return where(i -> labels.isLabelled(position(i)));
+  }
+
+  /**
+   * The data as inputs of a run's network. Agents, evaluation, predictions and checks all use this
+   * method.
+   *
+   * @throws DataFormatException as {@link #preprocess(DataSpec)}
+   */
+  public Dataset preprocess(DataSpec spec, io.coppice.engine.nn.Shape input) {
+    return shaped(input, spec.imageFit()).preprocess(spec);
+  }
+
+  /**
+   * The same for a private run, whose operator may craft the definition. The run's label does not
+   * change who the people are. Unknown classes have the usual limit or none, because a refusal at
+   * any other limit would tell their share.
+   *
+   * @throws DataFormatException as {@link #preprocess(DataSpec)}, or if the run reads a column that
+   *     names people
+   */
+  public Dataset preprocessPrivately(DataSpec spec, io.coppice.engine.nn.Shape input) {
+    Dataset all = preprocessAll(spec, input);
+    if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.USUAL_LEFT_OUT) {
+      checkClasses(spec);
+    }
+    return all.labelled();
+  }
+
+  /** Rare classes do not count: a refusal would tell that somebody has one. */
+  private void checkClasses(DataSpec spec) {
+    Dataset own = with(samples, labelledBy(spec).labels.numberedAs(spec.classes())).labelled();
+    Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
+    own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT, samples);
+  }
+
+  /**
+   * The same for differential privacy, where no record may cause a failure or change another
+   * record. All samples stay, also those that are not {@linkplain #isKnown known}.
+   *
+   * @throws DataFormatException if a column is missing or names people, or a row is in samples of
+   *     several records
+   */
+  public Dataset preprocessByRecord(DataSpec spec, io.coppice.engine.nn.Shape input) {
+    people.checkWindows();
+    return preprocessAll(spec, input);
+  }
+
+  private Dataset preprocessAll(DataSpec spec, io.coppice.engine.nn.Shape input) {
+    Dataset shaped = shaped(input, spec.imageFit());
+    IntFunction<String> names = samples.privateLabels(this, spec);
+    Dataset all =
+        shaped
+            .with(shaped.samples, Labels.usableIn(spec, labels.ids().length, names))
+            .prepare(spec);
+    List<Diagnostic> told =
+        all.labelled().counting(all, ", because they have no label that the run knows.").notes;
+    return new Dataset(all.shape, all.samples, all.labels, people, view, told);
+  }
+
+  /**
+   * All samples as inputs of a run's network, in their order. They need no classes, because the
+   * network will predict them.
+   *
+   * @throws DataFormatException if a column is missing
+   */
+  public Dataset preprocessToPredict(DataSpec spec, io.coppice.engine.nn.Shape input) {
+    Dataset all = shaped(input, spec.imageFit()).labelledBy(spec);
+    return all.with(all.samples, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
+  }
+
+  /**
+   * The data with a run's class numbers, columns and scaling.
+   *
+   * @throws DataFormatException if a column is missing, or too many samples are of unknown classes
+   */
+  public Dataset preprocess(DataSpec spec) {
+
+    Dataset all = labelledBy(spec);
+    return all.labelled()
+        .counting(all, ", because they have no label.")
+        .prepare(spec)
+        .known(spec, spec.leftOut(), all.samples);
+  }
+
+  /** Says how many of all samples these lack, and why. */
+  Dataset counting(Dataset all, String reason) {
+    Diagnostic note =
+        Diagnostic.warning(
+            "skipped-samples",
+            "Skipped %,d of %,d samples%s",
+            all.size() - size(),
+            all.size(),
+            reason);
+    return size() == all.size() ? this : noting(List.of(note));
+  }
+
+  private Dataset labelledBy(DataSpec spec) {
+    Dataset all = labelledBy(spec.label(), spec.target());
+    return all.with(all.samples, all.labels.without(samples.hasLabelGap(spec)));
+  }
+
+  /** The same samples with the label of a run, or of the training data. */
+  public Dataset labelledBy(Optional<String> label, Optional<Target> target) {
+    return samples.labelledBy(label, target.isPresent()).map(this::relabelled).orElse(this);
+  }
+
+  /** This view of the same source, read with another label. */
+  public Dataset relabelled(Dataset other) {
+    return new Dataset(other.shape, other.samples, other.labels, other.people, view, notes);
+  }
+
+  private Dataset prepare(DataSpec spec) {
+    checkColumns(spec);
+    Notes warnings = new Notes();
+    Samples prepared = samples.asInputs(spec.columns(), warnings);
+    int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
+    if (!spec.scaling().isNone()) {
+      if (spec.means().size() != channels) {
+        throw new DataFormatException(
+            "There are %d features; the run has means for %d.", channels, spec.means().size());
+      }
+      prepared = new Samples.Scaled(prepared, spec.scaling(), shape.height() * shape.width());
+    }
+    Labels answers =
+        spec.target().map(labels::scaledBy).orElseGet(() -> labels.numberedAs(spec.classes()));
+    return with(prepared, channels, answers, spec.outputs()).noting(warnings.list());
+  }
+
+  public void checkColumns(DataSpec spec) {
+    if (spec.columns().isEmpty() && !features().isEmpty()) {
+      throw new DataFormatException(
+          "The run does not name the columns of its tables, so its agents could mix them up;"
+              + " 'coppice data check TABLE --definition' prints what its definition needs.");
+    }
+    if (!spec.columns().isEmpty() && features().isEmpty()) {
+      throw new DataFormatException(
+          "The run needs a table with the columns %s, but these data have no column names.",
+          DataSpec.listed(spec.columns().stream().map(Feature::name).toList()));
+    }
+  }
+
+  /** Leaves out the samples whose class the run does not know, unless there are too many. */
+  private Dataset known(DataSpec spec, double leftOut, Samples read) {
+    Dataset known = where(this::isKnown);
+    if (known.size() == size()) {
+      return this;
+    }
+    int first = IntStream.range(0, size()).filter(i -> !isKnown(i)).findFirst().orElseThrow();
+    Labels.Name unknown = labels.classes().get(labels.ids()[position(first)]);
+    String reason =
+        String.format(
+            "%sThere is no class '%s' in this run; its classes are %s.",
+            unknown.place(), unknown.name(), DataSpec.listed(spec.classes()));
+    if (size() - known.size() > leftOut * size()) {
+      throw new DataFormatException("%s%s", reason, read.adviceOnClasses(spec));
+    }
+    return known.counting(this, ". " + reason);
+  }
+
+  /** The settings that {@link #proposal} suggests for a run on this data. */
+  public DataSpec spec() {
+    return proposal().spec();
+  }
+
+  /**
+   * Suggests settings for a run on this data: all classes in their usual order, and the columns of
+   * a table that help to tell them apart. Measurements are scaled to mean 0 and deviation 1.
+   *
+   * @throws DataFormatException if the classes are unknown
+   */
+  public Proposal proposal() {
+    return Proposal.of(this);
+  }
+
+  Set<String> rareClasses() {
+    long[] sources = sources();
+    return RareValueSuppression.rareClasses(this, i -> sources[i]);
+  }
+
+  /**
+   * The share of each class in these samples, with few digits, because people copy them. A class of
+   * fewer than five people counts as five samples, also in the total.
+   */
+  public List<Double> shares(List<String> classes) {
+    Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::position));
+    counts.keySet().removeAll(rareClasses());
+    List<String> names = classes.stream().map(Notation::composed).toList();
+    names.forEach(name -> counts.putIfAbsent(name, (long) RareValueSuppression.MIN_PEOPLE));
+    double total = counts.values().stream().mapToLong(Long::longValue).sum();
+    return names.stream().map(name -> Moments.rounded(counts.get(name) / total, 3)).toList();
+  }
+
+  /** Where a sample is among all that were read. Subsets and fitted data keep it. */
+  public int position(int index) {
+    Objects.checkIndex(index, size());
+    return view == null ? index : view[index];
+  }
+
+  /**
+   * A hash of a sample as it was read: of these columns of a table, else of its values and class.
+   *
+   * @throws DataFormatException if a column is missing
+   */
+  public long content(int sample, List<String> columns) {
+    return samples
+        .hash(position(sample), columns)
+        .orElseGet(() -> people.content(position(sample)) + className(sample).hashCode());
+  }
+
+  @Override
+  public String toString() {
+    return String.format(
+        "%d %s of %d x %d x %d%s",
+        size(),
+        height() > 1 ? "images" : "samples",
+        channels(),
+        height(),
+        width(),
+        target().isPresent() ? "" : " in " + classes() + " classes");
+  }
+}

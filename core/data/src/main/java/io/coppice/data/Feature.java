@@ -1,0 +1,270 @@
+package io.coppice.data;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.function.Predicate;
+
+/** A column that a network gets, and how its cells become inputs. The same for all agents. */
+@JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
+@JsonSubTypes({
+  @JsonSubTypes.Type(name = "number", value = Feature.Number.class),
+  @JsonSubTypes.Type(name = "category", value = Feature.Category.class)
+})
+@JsonInclude(JsonInclude.Include.NON_EMPTY)
+public sealed interface Feature {
+
+  /** The column's name in all tables. */
+  String name();
+
+  /** Number of inputs that it becomes. */
+  int inputs();
+
+  /** Whether it rests on a statement about the column, and not on its figures. */
+  boolean declared();
+
+  /** The same column with its numbers as they are. */
+  default Feature unscaled() {
+    return this;
+  }
+
+  /**
+   * One input for a number: {@code (clamp(value, low, high) - origin) / divisor - offset}. Agents,
+   * ONNX files and C files all compute this, in float32.
+   *
+   * @param missing the input for a missing value
+   */
+  record Input(float low, float high, float origin, float divisor, float offset, float missing) {
+
+    /** The input for a cell; NaN is a missing value. */
+    public float of(float value) {
+      return Float.isNaN(value)
+          ? missing
+          : (Math.min(Math.max(value, low), high) - origin) / divisor - offset;
+    }
+  }
+
+  /**
+   * A column of numbers. Without ramps it is one input, {@code (value - mean) / deviation}. With
+   * them, that input is optional, and follows the ramps.
+   *
+   * @param deviation above 0
+   * @param fill what a missing value counts as; empty for the mean of each input
+   * @param gaps numbers that mean a missing value
+   * @param declared whether only its range is known, which the outer knots give
+   */
+  record Number(
+      String name,
+      double mean,
+      double deviation,
+      OptionalDouble fill,
+      Optional<PiecewiseLinearEncoding> ramps,
+      List<Double> gaps,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared)
+      implements Feature {
+
+    private static final int MAX_GAPS = 1000;
+
+    /**
+     * @throws IllegalArgumentException if a number is not finite, or the deviation is not above 0
+     */
+    public Number {
+      gaps = gaps == null ? List.of() : List.copyOf(gaps);
+      checkArgument(
+          gaps.size() <= MAX_GAPS && gaps.stream().allMatch(Double::isFinite),
+          "The gaps of %s must be at most %d numbers.",
+          name,
+          MAX_GAPS);
+      checkArgument(
+          deviation > 0 && deviation < Double.POSITIVE_INFINITY,
+          "%s has deviation %s; it must be above 0.",
+          name,
+          deviation);
+      checkArgument(
+          Double.isFinite(mean) && Double.isFinite(fill.orElse(0)),
+          "Mean and fill of %s must be finite.",
+          name);
+    }
+
+    /** A column without codes for missing values. */
+    public Number(
+        String name,
+        double mean,
+        double deviation,
+        OptionalDouble fill,
+        Optional<PiecewiseLinearEncoding> ramps) {
+      this(name, mean, deviation, fill, ramps, List.of(), false);
+    }
+
+    /** A column that is one input. */
+    public Number(String name, double mean, double deviation, OptionalDouble fill) {
+      this(name, mean, deviation, fill, Optional.empty());
+    }
+
+    /** Without a deviation, numbers are not divided. */
+    @JsonCreator
+    static Number read(
+        @JsonProperty("name") String name,
+        @JsonProperty("mean") double mean,
+        @JsonProperty("deviation") Double deviation,
+        @JsonProperty("fill") OptionalDouble fill,
+        @JsonProperty("ramps") PiecewiseLinearEncoding ramps,
+        @JsonProperty("gaps") List<Double> gaps,
+        @JsonProperty("declared") boolean declared) {
+      return new Number(
+          name,
+          mean,
+          deviation == null ? 1 : deviation,
+          fill,
+          Optional.ofNullable(ramps),
+          gaps,
+          declared);
+    }
+
+    /** The same column with other ramps, or as one input. */
+    public Number with(Optional<PiecewiseLinearEncoding> other) {
+      return new Number(name, mean, deviation, fill, other, gaps, declared);
+    }
+
+    /**
+     * A column of which only the range is known.
+     *
+     * @throws IllegalArgumentException if float32 cannot resolve that range
+     */
+    public static Number ofRange(String name, double low, double high) {
+      return new Number(
+          name,
+          (low + high) / 2,
+          (high - low) / 4,
+          OptionalDouble.empty(),
+          Optional.of(PiecewiseLinearEncoding.even(low, high)),
+          List.of(),
+          true);
+    }
+
+    /** The same column with other codes for missing values. */
+    public Number withGaps(List<Double> codes) {
+      return new Number(name, mean, deviation, fill, ramps, codes, declared);
+    }
+
+    /** What a cell means: NaN if it is one of the gaps. */
+    public float value(float cell) {
+      for (double code : gaps) {
+        if (cell == (float) code) {
+          return Float.NaN;
+        }
+      }
+      return cell;
+    }
+
+    @Override
+    public int inputs() {
+      return encoding().size();
+    }
+
+    @Override
+    public Feature unscaled() {
+      return new Number(name, 0, 1, OptionalDouble.of(filling())).withGaps(gaps);
+    }
+
+    /** Whether mean and deviation say something about the column. */
+    @JsonIgnore
+    public boolean isScaled() {
+      return mean != 0 || deviation != 1;
+    }
+
+    /** What a missing value counts as. */
+    public double filling() {
+      return fill.orElse(mean);
+    }
+
+    /** How a cell becomes each of the inputs. */
+    public List<Input> encoding() {
+      float most = Float.MAX_VALUE;
+      List<Input> inputs =
+          new ArrayList<>(
+              ramps
+                  .map(PiecewiseLinearEncoding::encoding)
+                  .orElse(List.of(new Input(-most, most, (float) mean, (float) deviation, 0, 0))));
+      int ofValue = ramps.map(own -> own.means().size()).orElse(1);
+      if (ramps.filter(PiecewiseLinearEncoding::linear).isPresent()) {
+        inputs.add(ofValue++, linearInput());
+      }
+      int filled = fill.isEmpty() ? 0 : ofValue;
+      inputs
+          .subList(0, filled)
+          .replaceAll(
+              i ->
+                  new Input(i.low, i.high, i.origin, i.divisor, i.offset, i.of((float) filling())));
+      return inputs;
+    }
+
+    /**
+     * Twice the standardised value, so that it learns faster than the ramps. It ends at 15
+     * deviations.
+     */
+    private Input linearInput() {
+      return new Input(
+          (float) (mean - 15 * deviation),
+          (float) (mean + 15 * deviation),
+          (float) mean,
+          (float) (deviation / 2),
+          0,
+          0);
+    }
+  }
+
+  /**
+   * A column of words: one input of 0 or 1 for each value, and one more for missing values and all
+   * other words.
+   *
+   * @param gaps words that mean a missing value, unless they are among the values
+   * @param declared whether statistics must keep it a category, even if its words are many, or look
+   *     like numbers
+   */
+  record Category(
+      String name,
+      List<String> values,
+      List<String> gaps,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared)
+      implements Feature {
+
+    /**
+     * @throws IllegalArgumentException if there is no value, or one occurs twice
+     */
+    public Category {
+      gaps = gaps == null ? List.of() : List.copyOf(gaps);
+      values = values == null ? List.of() : List.copyOf(values);
+      checkArgument(
+          !values.isEmpty() && new HashSet<>(values).size() >= values.size(),
+          "Category %s needs values, each only once.",
+          name);
+    }
+
+    public Category(String name, List<String> values) {
+      this(name, values, List.of(), false);
+    }
+
+    /** Tests whether a word is neither one of the values, nor a missing value. */
+    public Predicate<String> unknownWords() {
+      Vocabulary known = new Vocabulary(values);
+      MissingValues missing = MissingValues.with(gaps);
+      return word -> !known.contains(word) && !missing.contain(word);
+    }
+
+    @Override
+    public int inputs() {
+      return values.size() + 1;
+    }
+  }
+}

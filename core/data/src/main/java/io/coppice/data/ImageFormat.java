@@ -1,0 +1,50 @@
+package io.coppice.data;
+
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * What agents make of all images.
+ *
+ * @param size height and width; empty if the network decides
+ * @param colours with that size; null: rgb
+ * @param fit what happens to images with other proportions; null: crop
+ */
+@JsonInclude(JsonInclude.Include.NON_EMPTY)
+public record ImageFormat(List<Integer> size, Colours colours, ImageFit fit) {
+
+  /** One channel, or red, green and blue. */
+  public enum Colours {
+    RGB,
+    GREY
+  }
+
+  public static final ImageFormat USUAL = new ImageFormat(List.of(), null, null);
+
+  /**
+   * @throws IllegalArgumentException if the size is not two numbers above 0
+   */
+  @JsonCreator
+  public ImageFormat {
+    size = size == null ? List.of() : List.copyOf(size);
+    colours = colours == null ? Colours.RGB : colours;
+    fit = fit == null ? ImageFit.CROP : fit;
+    if (!size.isEmpty() && (size.size() != 2 || size.stream().anyMatch(length -> length < 1))) {
+      throw new IllegalArgumentException(
+          "The size of images is " + size + "; it must be height and width, such as [64, 64].");
+    }
+  }
+
+  /** Reads the form of earlier versions. */
+  @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+  static ImageFormat of(String fit) {
+    return new ImageFormat(List.of(), null, ImageFit.valueOf(fit.toUpperCase(Locale.ROOT)));
+  }
+
+  /** Channels of images in these colours. */
+  public int channels() {
+    return colours == Colours.GREY ? 1 : 3;
+  }
+}

@@ -1,0 +1,356 @@
+package io.coppice.data;
+
+import static io.coppice.common.Numbers.floats;
+
+import io.coppice.common.user.DataFormatException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The classes of samples. Files name classes, and the run numbers them. An agent that lacks a class
+ * would number the others differently.
+ *
+ * <p>If a run predicts a number, these are the different numbers in the files.
+ *
+ * @param ids of each sample, an index into {@code classes}; {@link #NONE} if it has no class
+ * @param wanted what a network should answer, by class: its number, {@link #NONE} if the run does
+ *     not know it, or a scaled number
+ * @param weights of a sample in training, by class
+ * @param target present if a number is predicted
+ * @param problem why the classes are unknown; empty if they are known
+ * @param withheld samples that must add nothing to a sum
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record Labels(
+    int[] ids,
+    List<Name> classes,
+    float[] wanted,
+    float[] weights,
+    Optional<Target> target,
+    String problem,
+    BitSet withheld) {
+
+  /** Numbers that occur in fewer samples on average are predicted as numbers, not as classes. */
+  private static final int SAMPLES_OF_A_CLASS = 5;
+
+  /** Numeric labels with up to this many distinct values may be classes. */
+  private static final int MAX_FEW_CLASSES = 20;
+
+  private static final Pattern WHOLE = Pattern.compile("-?[0-9]{1,18}");
+
+  private static final Pattern NUMBER =
+      Pattern.compile("[-+]?(\\d+\\.?\\d*|\\.\\d+)([eE][-+]?\\d{1,3})?");
+
+  /** Instead of a class or its number. */
+  public static final int NONE = -1;
+
+  /**
+   * @param place where the class occurs first, as the start of a message; may be empty
+   */
+  record Name(String name, String place) {}
+
+  private Labels(
+      int[] ids,
+      List<Name> classes,
+      float[] wanted,
+      float[] weights,
+      Optional<Target> target,
+      String problem) {
+    this(ids, classes, wanted, weights, target, problem, new BitSet());
+  }
+
+  /** Numbers by value, then words by alphabet. */
+  public static final Comparator<String> BY_NUMBER_OR_NAME =
+      Comparator.comparing((String name) -> !isWhole(name))
+          .thenComparing(name -> isWhole(name) ? Long.parseLong(name) : 0)
+          .thenComparing(Comparator.naturalOrder());
+
+  /**
+   * Labels that are numbers from 0 to below {@code classes}.
+   *
+   * @param place start of the message if one is not
+   */
+  public static Labels numbered(String place, int[] labels, int classes) {
+    for (int i = 0; i < labels.length; i++) {
+      if (labels[i] < 0 || labels[i] >= classes) {
+        throw new DataFormatException(
+            "%slabel %d is %d, which is not in 0 to %d.", place, i, labels[i], classes - 1);
+      }
+    }
+    return inOrder(
+        labels, IntStream.range(0, classes).mapToObj(c -> new Name("" + c, "")).toList());
+  }
+
+  /** Classes that are numbered in the order of the list. */
+  private static Labels inOrder(int[] ids, List<Name> classes) {
+    int count = classes.size();
+    return new Labels(ids, classes, floats(count, c -> c), ones(count), Optional.empty(), "");
+  }
+
+  private static float[] ones(int count) {
+    return floats(count, _ -> 1);
+  }
+
+  /** Labels of samples whose classes are unknown until somebody names their column. */
+  public static Labels unknown(int samples, String problem) {
+    int[] none = new int[samples];
+    Arrays.fill(none, NONE);
+    return new Labels(none, List.of(), new float[0], new float[0], Optional.empty(), problem);
+  }
+
+  /**
+   * What a network should answer.
+   *
+   * @throws DataFormatException if the classes are unknown
+   */
+  float targetValue(int sample) {
+    return isLabelled(sample) ? wanted[ids[sample]] : NONE;
+  }
+
+  /** Outputs of a network for these labels alone. */
+  public int outputs() {
+    return target.isPresent() ? 1 : Math.max(1, classes.size());
+  }
+
+  /** The number of a sample's class. */
+  public int number(int sample) {
+    return (int) targetValue(sample);
+  }
+
+  float weight(int sample) {
+    return ids[sample] == NONE ? 1 : weights[ids[sample]];
+  }
+
+  /** The name of a sample's class; empty if it has none, or nobody knows it. */
+  public String name(int sample) {
+    return ids[sample] == NONE ? "" : classes.get(ids[sample]).name();
+  }
+
+  /** Whether a sample has a class. */
+  boolean isLabelled(int sample) {
+    check();
+    return ids[sample] != NONE;
+  }
+
+  /** Whether a sample has a class that the run knows, or a number. */
+  boolean isKnown(int sample) {
+    return isLabelled(sample) && (target.isPresent() || number(sample) != NONE);
+  }
+
+  /** The same labels; none at all if the classes are unknown. */
+  Labels orNone() {
+    return problem.isEmpty() ? this : inOrder(ids, List.of());
+  }
+
+  /** The same labels, except that these samples are withheld, and so have none. */
+  Labels withholding(int[] samples) {
+    int[] kept = ids.clone();
+    BitSet marked = new BitSet();
+    for (int sample : samples) {
+      kept[sample] = NONE;
+      marked.set(sample);
+    }
+    return new Labels(kept, classes, wanted, weights, target, problem, marked);
+  }
+
+  /** The same labels, except that some samples have none. */
+  Labels without(IntPredicate isMissing) {
+    int[] kept =
+        IntStream.range(0, ids.length).map(i -> isMissing.test(i) ? NONE : ids[i]).toArray();
+    return new Labels(kept, classes, wanted, weights, target, problem, withheld);
+  }
+
+  /** The names in their usual order: numbers by value, words by alphabet. */
+  public List<String> names() {
+    check();
+    return classes.stream().map(Name::name).sorted(BY_NUMBER_OR_NAME).toList();
+  }
+
+  /**
+   * @throws DataFormatException if the classes are unknown
+   */
+  void check() {
+    if (!problem.isEmpty()) {
+      throw new DataFormatException(problem);
+    }
+  }
+
+  private static boolean isWhole(String name) {
+    return WHOLE.matcher(name).matches();
+  }
+
+  /** The same labels with the numbers of a run, which may lack some of these classes. */
+  Labels numberedAs(List<String> names) {
+    check();
+    Vocabulary known = new Vocabulary(names);
+    float[] numbers = floats(classes.size(), c -> known.indexOf(classes.get(c).name()));
+    return new Labels(ids, classes, numbers, ones(numbers.length), Optional.empty(), "");
+  }
+
+  /**
+   * The same labels with weights.
+   *
+   * @param byNumber the weight of each class of the run
+   */
+  Labels weighted(List<Double> byNumber) {
+    float[] weighted =
+        floats(wanted.length, c -> wanted[c] == NONE ? 0 : byNumber.get((int) wanted[c]));
+    return new Labels(ids, classes, wanted, weighted, target, "");
+  }
+
+  /**
+   * The labels as numbers to predict.
+   *
+   * @throws DataFormatException if one is not a number
+   */
+  public Labels scaledBy(Target scale) {
+    check();
+    for (Name found : classes) {
+      if (!isNumber(found.name())) {
+        throw new DataFormatException(
+            "%sThe run predicts a number, but this label is '%s'.", found.place(), found.name());
+      }
+    }
+    float[] scaled =
+        floats(classes.size(), c -> scale.scaled(Double.parseDouble(classes.get(c).name())));
+    return new Labels(ids, classes, scaled, ones(scaled.length), Optional.of(scale), "");
+  }
+
+  /** The same scaled numbers, within limits. */
+  Labels clamped(Bounds bounds) {
+    return new Labels(
+        ids,
+        classes,
+        floats(wanted.length, c -> bounds.clamp(wanted[c])),
+        weights,
+        target,
+        problem);
+  }
+
+  /** The labels that a run can use. All other samples get none, so no name makes this fail. */
+  static Labels usableIn(DataSpec spec, int samples, IntFunction<String> names) {
+    Vocabulary known = new Vocabulary(spec.classes());
+    Predicate<String> isUsable = spec.target().isPresent() ? Labels::isNumber : known::contains;
+    Builder labels = new Builder();
+    IntStream.range(0, samples)
+        .mapToObj(names)
+        .map(name -> name.length() <= DataSpec.LONGEST_NAME && isUsable.test(name) ? name : "")
+        .forEach(name -> labels.add(name, () -> ""));
+    return labels.build();
+  }
+
+  /** Whether there are so many different values that classes would make no sense. */
+  public static boolean areTooMany(int different, int samples) {
+    return different > MAX_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
+  }
+
+  /** The same labels as numbers to predict, if they are too many for classes. */
+  public Labels orNumbers() {
+    boolean haveFractions =
+        classes.size() > MAX_FEW_CLASSES && !names().stream().allMatch(Labels::isWhole);
+    if (!(haveFractions || areTooMany(classes.size(), ids.length))
+        || !names().stream().allMatch(Labels::isNumber)) {
+      return this;
+    }
+    IntStream samples = IntStream.range(0, ids.length).filter(this::isLabelled);
+    return scaledBy(
+        Moments.target(samples.mapToDouble(i -> Double.parseDouble(name(i))).toArray()));
+  }
+
+  /** Arrays have no title that tells numbered classes from a quantity. */
+  static void noteNumbered(List<String> classes, Notes notes) {
+    if (classes.size() > MAX_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
+      Target scale = Moments.target(classes.stream().mapToDouble(Double::parseDouble).toArray());
+      notes.warn(
+          "numbers-as-classes",
+          "The labels are %,d different numbers, and each is treated as a class. If they are"
+              + " measurements, add --set data.target.mean=%s --set data.target.deviation=%s",
+          classes.size(),
+          Notation.plain(scale.mean()),
+          Notation.plain(scale.deviation()));
+    }
+  }
+
+  /** Warns of classes such as {@code scab|rust}, which are made of others. */
+  static void noteCombined(List<String> classes, Notes notes) {
+    Set<String> all =
+        classes.stream().map(name -> String.join(" ", parts(name))).collect(Collectors.toSet());
+    for (String name : classes) {
+      long known = parts(name).stream().filter(all::contains).count();
+      if (known > 1 || name.contains("|")) {
+        notes.warn(
+            "multiple-labels",
+            "The label seems to hold several classes, as in '%s'. Coppice learns one class per"
+                + " sample, so each combination becomes a class. Make a label column for one of them.",
+            name);
+        return;
+      }
+    }
+  }
+
+  private static List<String> parts(String name) {
+    return List.of(
+        name.replaceAll("[\\[\\]'\"]", "")
+            .split(name.matches(".*[;,+&/].*") ? " *[;,+&/] *" : " +"));
+  }
+
+  /** How many of some samples each class has. */
+  public Map<String, Long> counts(IntStream samples) {
+    return samples.boxed().collect(Collectors.groupingBy(this::name, Collectors.counting()));
+  }
+
+  private static boolean isNumber(String name) {
+    return NUMBER.matcher(name).matches() && Double.isFinite(Double.parseDouble(name));
+  }
+
+  /** Collects the labels of samples, one after the other. */
+  public static final class Builder {
+
+    private final Map<String, Integer> numbers = new HashMap<>();
+    private final List<Name> classes = new ArrayList<>();
+    private final IntStream.Builder ids = IntStream.builder();
+
+    /**
+     * Adds a sample.
+     *
+     * @param name of its class; empty if it has none
+     * @param place of the sample, as the start of a message
+     */
+    public void add(String name, Supplier<String> place) {
+      if (name.isEmpty()) {
+        ids.add(NONE);
+        return;
+      }
+      Integer known = numbers.get(name);
+      if (known == null) {
+        if (name.length() > DataSpec.LONGEST_NAME) {
+          throw new DataFormatException(
+              "%sThe name of the class has %d characters; it may have at most %d.",
+              place.get(), name.length(), DataSpec.LONGEST_NAME);
+        }
+        known = classes.size();
+        numbers.put(name, known);
+        classes.add(new Name(name, place.get()));
+      }
+      ids.add(known);
+    }
+
+    public Labels build() {
+      return inOrder(ids.build().toArray(), List.copyOf(classes));
+    }
+  }
+}

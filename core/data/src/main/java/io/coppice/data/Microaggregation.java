@@ -1,0 +1,112 @@
+package io.coppice.data;
+
+import static io.coppice.common.Numbers.floats;
+
+import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.DoubleUnaryOperator;
+import java.util.stream.IntStream;
+
+/**
+ * Rounds one input to values that at least five people share (microaggregation). Bounds alone are
+ * not enough: the neurons of a hidden layer tell neighbouring values apart, so their sums show who
+ * is the only one of an age.
+ */
+public final class Microaggregation {
+
+  /** The highest value of each group, ascending. */
+  private final float[] ends;
+
+  private final float[] levels;
+
+  /**
+   * @param persons of each value
+   */
+  public Microaggregation(float[] values, long[] persons) {
+    this(
+        values, persons, Bounds.of(i -> Bounds.NONE.clamp(values[i]), persons).orElse(Bounds.NONE));
+  }
+
+  private Microaggregation(float[] values, long[] persons, Bounds bounds) {
+    TreeMap<Float, Set<Long>> people = new TreeMap<>();
+    for (int i = 0; i < values.length; i++) {
+      Set<Long> found = people.computeIfAbsent(bounds.clamp(values[i]) + 0f, _ -> new HashSet<>());
+      if (found.size() < RareValueSuppression.MIN_PEOPLE) {
+        found.add(persons[i]);
+      }
+    }
+    float[] highest = new float[people.size()];
+    float[] shared = new float[people.size()];
+    int groups = 0;
+    Set<Long> group = new HashSet<>();
+    DoubleSummaryStatistics own = new DoubleSummaryStatistics();
+    // The few above the last complete group join it, but do not move it.
+    for (Map.Entry<Float, Set<Long>> value : people.entrySet()) {
+      group.addAll(value.getValue());
+      own.accept(value.getKey());
+      if (group.size() >= RareValueSuppression.MIN_PEOPLE) {
+        // A frequent value stays exact. Otherwise its shift would show the few who have joined it.
+        boolean isFrequent = value.getValue().size() == RareValueSuppression.MIN_PEOPLE;
+        highest[groups] = value.getKey();
+        shared[groups++] = isFrequent ? value.getKey() : (float) own.getAverage();
+        group.clear();
+        own = new DoubleSummaryStatistics();
+      }
+    }
+    this.ends = Arrays.copyOf(highest, groups);
+    this.levels = Arrays.copyOf(shared, groups);
+  }
+
+  /**
+   * Rounds values for public figures. The outer levels are means, too, instead of the values of the
+   * fifth person. Wild values move no level.
+   *
+   * @param values without NaN
+   * @param persons of each value
+   */
+  public static float[] published(float[] values, long[] persons) {
+    Microaggregation levels = ofUsual(values, persons);
+    return floats(values.length, i -> levels.round(values[i]));
+  }
+
+  /**
+   * Rounds the cells of a column so that five people share each result, also NaN for a missing
+   * value. If fewer lack a value, they get the middle level. If fewer have one, all are missing.
+   *
+   * @param persons of each value
+   */
+  public static DoubleUnaryOperator ofCells(float[] values, long[] persons) {
+    Microaggregation known = ofUsual(values, persons);
+    if (known.levels.length == 0) {
+      return _ -> Double.NaN;
+    }
+    IntStream lacking = IntStream.range(0, values.length).filter(i -> Float.isNaN(values[i]));
+    float missing =
+        RareValueSuppression.areFew(lacking, i -> persons[i])
+            ? known.levels[known.levels.length / 2]
+            : Float.NaN;
+    return value -> Double.isNaN(value) ? missing : known.round((float) value);
+  }
+
+  /** The levels of all values but missing and wild ones. */
+  private static Microaggregation ofUsual(float[] values, long[] persons) {
+    Bounds usual = Bounds.of(i -> values[i], persons).orElse(Bounds.NONE).widened();
+    int[] kept =
+        IntStream.range(0, values.length)
+            .filter(i -> usual.clamp(values[i]) == values[i])
+            .toArray();
+    float[] own = floats(kept.length, i -> values[kept[i]]);
+    return new Microaggregation(
+        own, Arrays.stream(kept).mapToLong(i -> persons[i]).toArray(), Bounds.NONE);
+  }
+
+  /** 0 if there are fewer than five people. */
+  float round(float value) {
+    int found = Arrays.binarySearch(ends, Bounds.NONE.clamp(value) + 0f); // not -0
+    return ends.length == 0 ? 0 : levels[Math.min(found < 0 ? -found - 1 : found, ends.length - 1)];
+  }
+}

@@ -1,0 +1,88 @@
+package io.coppice.data;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Cells that mean a missing value.
+ *
+ * @param words in lower case
+ * @param numbers that a table has instead of a value, such as -9999
+ */
+public record MissingValues(Set<String> words, Set<Float> numbers) {
+
+  /** What tools write. A dash or 'none' may be a class, so they are not missing. */
+  private static final Set<String> USUAL =
+      Set.of("?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!");
+
+  /** Words that may be classes or categories, but mean nothing in a column of numbers. */
+  private static final Set<String> NO_NUMBERS =
+      Set.of("-", "--", "\u2013", "\u2014", ".", "..", "*", "none", "unknown", "missing", "k.a.");
+
+  private static final int LONGEST_USUAL = 7;
+
+  /** Whether a word means a missing value where all other cells are numbers. */
+  public static boolean isNoNumber(String text) {
+    return text.length() <= LONGEST_USUAL
+        && !Character.isDigit(text.charAt(0)) // most cells, and this is quick
+        && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
+  }
+
+  /** The usual ones and others. */
+  public static MissingValues with(List<String> own) {
+    Set<String> words = new HashSet<>(USUAL);
+    Set<Float> numbers = new HashSet<>();
+    for (String text : own) {
+      float number = Notation.POINT.number(text);
+      if (Float.isNaN(number)) {
+        words.add(text.strip().toLowerCase(Locale.ROOT));
+      } else {
+        numbers.add(number);
+      }
+    }
+    return new MissingValues(Set.copyOf(words), Set.copyOf(numbers));
+  }
+
+  /**
+   * Whether a cell is a missing value.
+   *
+   * @param text without blanks around it
+   * @param number NaN if the text is none
+   */
+  public boolean contain(String text, float number) {
+    if (!Float.isNaN(number)) {
+      return !numbers.isEmpty() && numbers.contains(number);
+    }
+    if (text.isEmpty()) {
+      return true;
+    }
+    boolean isUsual = text.length() <= LONGEST_USUAL && !Character.isDigit(text.charAt(0));
+    return (isUsual || words.size() > USUAL.size())
+        && words.contains(text.toLowerCase(Locale.ROOT));
+  }
+
+  /** The same for a word of a category. */
+  public boolean contain(String word) {
+    return contain(word, Notation.POINT.number(word));
+  }
+
+  /** The codes besides the usual ones, as a definition lists them. */
+  public List<String> listed() {
+    return Stream.concat(
+            codes().stream().map(Notation::plain),
+            words.stream().filter(word -> !USUAL.contains(word)).sorted())
+        .toList();
+  }
+
+  /** The numbers, as a model carries them. */
+  public List<Double> codes() {
+    return numbers.stream()
+        .filter(Float::isFinite)
+        .sorted()
+        .map(code -> Double.valueOf(code.toString()))
+        .toList();
+  }
+}

@@ -1,0 +1,132 @@
+package io.coppice.data;
+
+import java.math.BigDecimal;
+import java.text.Normalizer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** How a file writes numbers. Marks that are not the decimal mark separate thousands. */
+public enum Notation {
+  POINT('.', ','),
+  COMMA(',', '.');
+
+  /** Signs of money and per cent around a number do not matter. */
+  private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|CHF|EUR|GBP|USD)*";
+
+  /** No number has more characters. Searching longer texts could take hours. */
+  private static final int LONGEST = 100;
+
+  private static final int MAX_FAST_DIGITS = 15;
+  private static final double[] POWERS = {
+    1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15
+  };
+
+  private final char decimal;
+  private final Pattern form;
+
+  Notation(char decimal, char thousands) {
+    this.decimal = decimal;
+    String mark = "[" + thousands + " '’\\u00a0\\u202f]";
+    this.form =
+        Pattern.compile(
+            "(?:[<>≤≥]=?)?"
+                + UNIT
+                + "([-+\u2212]?)"
+                + UNIT
+                + "((?:[1-9]\\d{0,2}(?:"
+                + mark
+                + "\\d{2,3})*"
+                + mark
+                + "\\d{3}|\\d+)?)(?:["
+                + decimal
+                + "](\\d*))?([eE][-+]?\\d{1,3})?"
+                + UNIT);
+  }
+
+  /** Some systems write a letter with an accent as one character, others as two. */
+  public static String composed(String text) {
+    return Normalizer.normalize(text, Normalizer.Form.NFC);
+  }
+
+  /** Whether a cell starts like {@code <2.0}. */
+  public static boolean isLimit(String text) {
+    return !text.isEmpty() && "<>≤≥".indexOf(text.charAt(0)) >= 0;
+  }
+
+  /** A number as the name of a class or category: 3.0 is 3. */
+  public static String text(Number number) {
+    double value = number.doubleValue();
+    return value == Math.rint(value) && Math.abs(value) < 1e15
+        ? String.valueOf((long) value)
+        : number.toString();
+  }
+
+  /** A finite number without an exponent or zeros at its end. */
+  public static String plain(Number number) {
+    return new BigDecimal(number.toString()).stripTrailingZeros().toPlainString();
+  }
+
+  /** The same with at most so many significant digits. */
+  public static String plain(double number, int digits) {
+    return plain(Moments.rounded(number, digits));
+  }
+
+  /** The number in a cell; NaN if it is none. */
+  public float number(String text) {
+    return (float) exact(text);
+  }
+
+  /** The same with all digits, as times need them. */
+  public double exact(String text) {
+    double simple = simple(text);
+    return Double.isNaN(simple) ? general(text) : simple;
+  }
+
+  /** Most cells are digits with at most one mark. Returns NaN for all others. */
+  private double simple(String text) {
+    boolean isNegative = !text.isEmpty() && text.charAt(0) == '-';
+    long digits = 0;
+    int point = -1;
+    int start = isNegative ? 1 : 0;
+    int length = text.length() - start;
+    if (length == 0 || length > MAX_FAST_DIGITS) {
+      return Double.NaN;
+    }
+    for (int i = start; i < text.length(); i++) {
+      char c = text.charAt(i);
+      if (c >= '0' && c <= '9') {
+        digits = digits * 10 + c - '0';
+      } else if (c == decimal && point < 0 && length > 1) {
+        point = i;
+      } else {
+        return Double.NaN;
+      }
+    }
+    double value = point < 0 ? digits : digits / POWERS[text.length() - 1 - point];
+    return isNegative ? -value : value;
+  }
+
+  private double general(String text) {
+    if (text.length() > LONGEST) {
+      return Double.NaN;
+    }
+    if (text.chars().noneMatch(c -> c >= '0' && c <= '9')) {
+      return text.equalsIgnoreCase("true") ? 1 : text.equalsIgnoreCase("false") ? 0 : Double.NaN;
+    }
+    if (text.startsWith("(") && text.endsWith(")")) { // as in accounts
+      return -general(text.substring(1, text.length() - 1));
+    }
+    Matcher parts = form.matcher(text);
+    if (!parts.matches()) {
+      return Double.NaN;
+    }
+    String whole = parts.group(2).replaceAll("\\D", "");
+    String decimals = parts.group(3) == null ? "" : parts.group(3);
+    if (whole.isEmpty() && decimals.isEmpty()) {
+      return Double.NaN;
+    }
+    String exponent = parts.group(4) == null ? "" : parts.group(4);
+    double value = Double.parseDouble("0" + whole + "." + decimals + "0" + exponent);
+    return parts.group(1).isEmpty() || parts.group(1).equals("+") ? value : -value;
+  }
+}

@@ -1,0 +1,42 @@
+package io.coppice.data;
+
+import io.coppice.common.Diagnostic;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * What data suggests for the definition of a run.
+ *
+ * @param notes what a person should know before using it, in sentences
+ */
+public record Proposal(DataSpec spec, List<Diagnostic> notes) {
+
+  static Proposal of(Dataset data) {
+    Notes notes = new Notes();
+    DataSpec spec = data.target().isPresent() ? forNumber(data, notes) : forClasses(data, notes);
+    return new Proposal(spec, notes.list());
+  }
+
+  private static DataSpec forClasses(Dataset data, Notes notes) {
+    List<String> classes = data.labels().names();
+    Labels.noteCombined(classes, notes);
+    List<String> rare = List.copyOf(data.labelled().rareClasses());
+    notes.warnIf(
+        !rare.isEmpty() && data.size() >= RareValueSuppression.MIN_COUNTED,
+        "class-name-revealed",
+        "Fewer than five people have class %s. A run's definition reveals its name, but reports"
+            + " five samples.",
+        DataSpec.listed(rare));
+    return data.samples().propose(data, classes, notes);
+  }
+
+  private static DataSpec forNumber(Dataset data, Notes notes) {
+    DataSpec spec = data.samples().propose(data, List.of(), notes);
+    Dataset known = data.labelled();
+    double[] numbers = new double[known.size()];
+    Arrays.setAll(numbers, i -> Double.parseDouble(known.className(i)));
+    boolean isTrial = numbers.length < RareValueSuppression.MIN_COUNTED;
+    return spec.predicting(
+        Moments.target(isTrial ? numbers : Moments.withoutWild(numbers, known.sources())));
+  }
+}

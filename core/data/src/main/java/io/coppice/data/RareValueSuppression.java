@@ -1,0 +1,218 @@
+package io.coppice.data;
+
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.Diagnostic;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.IntToLongFunction;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Changes an agent's samples so that no input and no output of a network belongs to fewer than five
+ * people. Otherwise a weight would be theirs alone, and its public sum would show their labels.
+ */
+/*
+ *  These are the usual rules of statistical disclosure control: suppress small cells, top-code
+ *  extreme values, and round the others.
+ *  They apply to the network's inputs, so no scaling or fill gets around them. They
+ *  never refuse, because a refusal would tell a count.
+ *
+ *  Differential privacy must not use them: the fifth person would change four other records.
+ */
+public final class RareValueSuppression {
+
+  /** No figure of a definition, and no input of a private run, rests on fewer people. */
+  public static final int MIN_PEOPLE = 5;
+
+  /** Fewer samples are only a trial: any pattern in them may be chance. */
+  public static final int MIN_COUNTED = 20;
+
+  /** Inputs up to this size do not make training diverge. */
+  private static final float HARMLESS = 10;
+
+  private RareValueSuppression() {}
+
+  /** Whether some samples belong to fewer than five people. */
+  public static boolean areFew(IntStream samples, IntToLongFunction persons) {
+    return samples.mapToLong(persons).distinct().limit(MIN_PEOPLE).count() < MIN_PEOPLE;
+  }
+
+  /**
+   * The samples for a private run without differential privacy. Their notes say what has changed.
+   *
+   * @param fitted as inputs of the run's network
+   * @return may have fewer samples, or none
+   */
+  public static Dataset protect(Dataset fitted) {
+    Dataset data = withoutRareSamples(withoutDominantPeople(fitted));
+    long[] persons = IntStream.range(0, data.size()).mapToLong(data::person).toArray();
+    Notes notes = new Notes();
+    Dataset merged =
+        data.with(
+            data.samples().withoutRareValues(data.positions(), persons, notes), data.labels());
+    return clamped(
+        merged.noting(notes.list()),
+        persons,
+        bounds -> bounds,
+        "were clipped for privacy, because fewer than five people have such high or low values");
+  }
+
+  /**
+   * The people who count for the minimum of a private run. Ten of them may be left out by {@link
+   * #protect}. Otherwise a small site would refuse because of a rare class, and so reveal it.
+   */
+  public static int people(Dataset fitted) {
+    return Math.min(
+        fitted.people(),
+        withoutRareSamples(withoutDominantPeople(fitted)).people() + 2 * MIN_PEOPLE);
+  }
+
+  /**
+   * The samples for an open run. A definition's scaling ignores the wild values of a few people, so
+   * these could become inputs large enough to ruin the training.
+   *
+   * @param fitted as inputs of the run's network
+   */
+  public static Dataset withoutWildValues(Dataset fitted) {
+    return withoutWildValues(fitted, bounds -> bounds.widened().including(HARMLESS));
+  }
+
+  static Dataset withoutWildValues(Dataset data, UnaryOperator<Bounds> limits) {
+    return data.height() > 1 || data.size() < RareValueSuppression.MIN_COUNTED
+        ? data
+        : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");
+  }
+
+  /**
+   * The same rules for held-out samples. Five of them share each class, and reach each extreme
+   * target. Their inputs become values that five people share in training: among a hundred rows
+   * most values are rare, and hiding those made the error of a good model several times too high.
+   *
+   * @param training other rows of the same fitted data, from {@link #protect}
+   */
+  public static Dataset protectHeldOut(Dataset heldOut, Dataset training) {
+    Dataset own = protect(heldOut);
+    return own.with(training.samples(), own.labels());
+  }
+
+  /** Leaves nobody more samples than five people have. */
+  public static Dataset withoutDominantPeople(Dataset data) {
+    int[][] people = data.records();
+    int[] sizes = Arrays.stream(people).mapToInt(samples -> samples.length).sorted().toArray();
+    int most = sizes.length < MIN_PEOPLE ? 0 : sizes[sizes.length - MIN_PEOPLE];
+    int[] kept = Arrays.stream(people).flatMapToInt(own -> evenly(own, most)).sorted().toArray();
+    return data.subset(kept)
+        .counting(
+            data,
+            format(
+                ", so that nobody stands out: fewer than five people have more than %,d each.",
+                most));
+  }
+
+  private static IntStream evenly(int[] samples, int most) {
+    int count = Math.min(most, samples.length);
+    return IntStream.range(0, count).map(i -> samples[(int) ((long) i * samples.length / count)]);
+  }
+
+  /** Leaving out some people can make others rare. */
+  private static Dataset withoutRareSamples(Dataset data) {
+    Dataset fewer = withoutUnflagged(withoutRareClasses(data));
+    return fewer.size() == data.size() ? data : withoutRareSamples(fewer);
+  }
+
+  /**
+   * A table may write a category as neighbouring columns of 0 and 1 (one-hot). If the frequent ones
+   * cover all but a few people, the bias minus their weights belongs to those few.
+   */
+  private static Dataset withoutUnflagged(Dataset data) {
+
+    List<BitSet> flags =
+        data.samples().flags(data.positions()).stream()
+            .filter(flag -> !areFew(flag.stream(), data::person))
+            .toList();
+    for (int first = 0; first < flags.size(); first++) {
+      BitSet covered = (BitSet) flags.get(first).clone();
+      for (int f = first + 1; f < flags.size() && !covered.intersects(flags.get(f)); f++) {
+        covered.or(flags.get(f));
+        IntStream others = IntStream.range(0, data.size()).filter(i -> !covered.get(i));
+        if (covered.cardinality() < data.size() && areFew(others, data::person)) {
+          return data.where(covered::get)
+              .counting(data, ", because one-hot columns would single out fewer than five people.");
+        }
+      }
+    }
+    return data;
+  }
+
+  private static Dataset withoutRareClasses(Dataset data) {
+    Set<String> rare = data.target().isPresent() ? Set.of() : rareClasses(data, data::person);
+    String names = DataSpec.listed(List.copyOf(rare));
+    return data.where(i -> !rare.contains(data.className(i)))
+        .counting(data, ", because fewer than five people have their class: " + names + ".");
+  }
+
+  /** The classes that one to four people have. */
+  static Set<String> rareClasses(Dataset data, IntToLongFunction persons) {
+    Map<String, Set<Long>> people = new TreeMap<>();
+    for (int i = 0; i < data.size(); i++) {
+      Set<Long> found = people.computeIfAbsent(data.className(i), _ -> new HashSet<>());
+      if (found.size() < MIN_PEOPLE) {
+        found.add(persons.applyAsLong(i));
+      }
+    }
+    people.values().removeIf(found -> found.size() == MIN_PEOPLE);
+    return people.keySet();
+  }
+
+  /**
+   * Limits each input, and the number to predict. Images stay as they are: their values are
+   * bounded, and a definition cannot address single pixels.
+   *
+   * @param persons of each sample
+   * @param limits follow from the bounds that five people reach
+   */
+  private static Dataset clamped(
+      Dataset data, long[] persons, UnaryOperator<Bounds> limits, String note) {
+    int inputs = data.samples().areImages() ? 0 : data.sampleSize();
+    float[] values = new float[inputs + 1]; // the last one is the target
+    List<Bounds.Finder> finders = Stream.generate(Bounds.Finder::new).limit(values.length).toList();
+    for (int i = 0; i < data.size(); i++) {
+      read(data, i, values);
+      for (int v = 0; v < values.length; v++) {
+        finders.get(v).add(persons[i], values[v]);
+      }
+    }
+    List<Bounds> bounds =
+        finders.stream().map(finder -> finder.find().map(limits).orElse(Bounds.NONE)).toList();
+    long changed = 0;
+    for (int i = 0; i < data.size(); i++) {
+      read(data, i, values);
+      for (int v = 0; v < values.length; v++) {
+        changed += bounds.get(v).clamp(values[v]) == values[v] ? 0 : 1;
+      }
+    }
+    if (changed == 0) {
+      return data;
+    }
+    return data.with(
+            new Samples.Clamped(data.samples(), bounds.subList(0, inputs)),
+            data.target().isPresent() ? data.labels().clamped(bounds.getLast()) : data.labels())
+        .noting(
+            List.of(Diagnostic.info("%,d values in %,d samples %s.", changed, data.size(), note)));
+  }
+
+  private static void read(Dataset data, int sample, float[] values) {
+    if (values.length > 1) {
+      data.copySample(sample, values, 0);
+    }
+    values[values.length - 1] = data.target().isPresent() ? data.targetValue(sample) : 0;
+  }
+}

@@ -1,0 +1,261 @@
+package io.coppice.data;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.random.SplitMix64;
+import io.coppice.common.user.DataFormatException;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.IntToLongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Knows which samples belong together. Here these are the equal ones; sources with names know more.
+ */
+public class SampleGroups {
+
+  /** A group may have a tenth of the samples. Larger ones cannot be divided evenly. */
+  protected static final int MIN_GROUPS = 10;
+
+  /** The names in a column, as a hash for each sample. */
+  public record Names(String title, IntToLongFunction hashes) {}
+
+  /** Frames are so alike that uneven shares are the lesser harm. */
+  private static final int MIN_CLIPS = 4;
+
+  /** Which images may be frames of one video. Those have equal numbers. */
+  public interface Clips {
+    /** By the names of the files, so equal in separate test data, too. */
+    long name(int sample);
+
+    /** By what the images show. */
+    IntToLongFunction scenes();
+  }
+
+  private static final String TOO_LARGE = "group-too-large";
+
+  private Optional<Clips> clips = Optional.empty();
+
+  /** Of each sample, the photo or track that it was cut from. Empty if none was. */
+  private List<OptionalLong> origins = List.of();
+
+  private final int size;
+  private final IntToLongFunction content;
+  protected final Notes notes = new Notes();
+
+  /** Of each sample, the first one of its group. Null until somebody divides the samples. */
+  private int[] groups;
+
+  /**
+   * @param content a hash of each sample's values
+   */
+  public SampleGroups(int size, IntToLongFunction content) {
+    this.size = size;
+    this.content = content;
+  }
+
+  /** For samples of {@code size} values without a table. */
+  static SampleGroups of(Samples source, int samples, int size) {
+    IntToLongFunction content = sample -> hash(source, sample, size);
+    return new SampleGroups(samples, content);
+  }
+
+  private static long hash(Samples source, int sample, int size) {
+    float[] values = new float[size];
+    source.copy(sample, values, 0);
+    long hash = 0;
+    for (float value : values) {
+      hash = Long.rotateLeft(hash + Float.floatToIntBits(value), 29) * 0x9E3779B97F4A7C15L + 1;
+    }
+    return SplitMix64.seed(hash);
+  }
+
+  protected final long content(int sample) {
+    return content.applyAsLong(sample);
+  }
+
+  /** Keeps frames together, too. Call it before the samples are divided. */
+  public final void keepTogether(Clips found) {
+    clips = Optional.of(found);
+  }
+
+  /**
+   * Makes the crops of one photo or track one person. Call it before the samples are divided.
+   *
+   * @param found for each sample a hash of its origin; empty if it is no crop
+   */
+  public final void countAsOne(List<OptionalLong> found) {
+    origins = found.stream().anyMatch(OptionalLong::isPresent) ? found : List.of();
+  }
+
+  /** Whether some samples were cut from photos or tracks. */
+  public final boolean hasCrops() {
+    return !origins.isEmpty();
+  }
+
+  /** See {@link Dataset#person}. */
+  public long person(int sample) {
+    return origin(sample);
+  }
+
+  private long origin(int sample) {
+    return hasCrops() ? origins.get(sample).orElse(content(sample)) : content(sample);
+  }
+
+  protected boolean isNamed(int sample) {
+    return hasCrops() && origins.get(sample).isPresent();
+  }
+
+  /** The column that names people. */
+  public Optional<String> column() {
+    return Optional.empty();
+  }
+
+  /** The same column, if the owner has declared that its names last. A guess never counts. */
+  public Optional<String> identifier() {
+    return Optional.empty();
+  }
+
+  /** The names to compare with a column of other data. */
+  protected Optional<Names> names(String title) {
+    return Optional.empty();
+  }
+
+  /** Refuses a time series in which one row, or one person, changes the windows of others. */
+  protected void checkWindows() {}
+
+  /** See {@link Dataset#cell}. */
+  protected String cell(int sample, String name) {
+    throw new DataFormatException(
+        "There is no column %s, because these data are not a table.", name);
+  }
+
+  /** Empty without times, and if tests can have other people or machines than training. */
+  public Optional<Timeline> timeline() {
+    return Optional.empty();
+  }
+
+  /** Whether successive samples nearly repeat each other, and nothing keeps them together. */
+  public boolean areNeighboursAlike() {
+    return false;
+  }
+
+  /** Calls {@link #join} for samples that differ, but belong together. */
+  protected void joinRelated() {}
+
+  /** For each sample, a number that it shares with all that must stay with it. */
+  protected final synchronized int[] groups() {
+    if (groups == null) {
+      groups = IntStream.range(0, size).toArray();
+      if (hasCrops()) {
+        join("The crops of one photo or track", this::origin, 1);
+      }
+      joinRelated();
+      clips.ifPresent(
+          own -> {
+            join("Frames of one clip", own::name, MIN_CLIPS);
+            join("Nearly equal neighbours", own.scenes(), MIN_CLIPS);
+          });
+      join("Equal samples", content);
+    }
+    return groups;
+  }
+
+  /** Joins the groups of samples with the same key, unless one becomes too large. */
+  protected final boolean join(String what, IntToLongFunction key) {
+    return join(what, key, MIN_GROUPS);
+  }
+
+  private boolean join(String what, IntToLongFunction key, int leastGroups) {
+    int[] joined = groups.clone();
+    Map<Long, Integer> first = new HashMap<>();
+    for (int i = 0; i < joined.length; i++) {
+      int other = root(joined, first.merge(key.applyAsLong(i), i, Math::min));
+      int own = root(joined, i);
+      joined[Math.max(own, other)] = Math.min(own, other);
+    }
+    Arrays.setAll(joined, i -> root(joined, i));
+    if (largest(joined) > Math.max(Math.max(2, largest(groups)), size / leastGroups)) {
+      notes.warn(
+          TOO_LARGE,
+          "%s cannot be kept together, because one group would hold over a tenth of the samples. So"
+              + " scores may be too good, unless you provide separate test data.",
+          what);
+      return false;
+    }
+    boolean isNews = hasCrops() ? !Arrays.equals(groups, joined) : first.size() < size;
+    groups = joined;
+    notes.addIf(isNews, "%s stay together, in %,d groups.", what, first.size());
+    return true;
+  }
+
+  private static int largest(int[] groups) {
+    int[] sizes = new int[groups.length];
+    return Arrays.stream(groups).map(group -> ++sizes[group]).max().orElse(0);
+  }
+
+  private static int root(int[] parents, int sample) {
+    int root = sample;
+    while (parents[root] != root) {
+      parents[root] = parents[parents[root]];
+      root = parents[root];
+    }
+    return root;
+  }
+
+  /** How the samples are divided, and what separate test data has in common with them. */
+  List<Diagnostic> notes(SampleGroups test) {
+    groups();
+    Notes all = new Notes();
+    notes.list().stream()
+        .filter(note -> test == this || !note.code().equals(TOO_LARGE))
+        .forEach(all::add);
+    if (test != this) {
+      Optional<Names> theirs = column().flatMap(test::names);
+      Set<Long> seen =
+          IntStream.range(0, size)
+              .boxed()
+              .flatMap(i -> Stream.of(content(i), person(i)))
+              .collect(Collectors.toSet());
+      IntToLongFunction name = theirs.map(Names::hashes).orElse(test.content);
+      long count =
+          IntStream.range(0, test.size)
+              .filter(i -> seen.contains(test.content(i)) || seen.contains(name.applyAsLong(i)))
+              .count();
+      boolean matters = 100 * count >= test.size;
+      if (count > 0) {
+        all.add(
+            Diagnostic.warningOrInfo(
+                matters,
+                "test-overlap",
+                "%,d of %,d test samples%s also occur in the training data%s.",
+                count,
+                test.size,
+                theirs.map(names -> ", or their " + names.title() + ",").orElse(""),
+                matters ? ", so scores may be too good" : ""));
+      }
+      if (clips.isPresent() && test.clips.isPresent()) {
+        Set<Long> trained =
+            IntStream.range(0, size).mapToObj(clips.get()::name).collect(Collectors.toSet());
+        long frames =
+            IntStream.range(0, test.size)
+                .mapToObj(test.clips.get()::name)
+                .filter(trained::contains)
+                .count();
+        all.warnIf(
+            frames > 0,
+            "test-frames-overlap",
+            "%,d of %,d test images are frames of clips in the training data, so scores may be too good.",
+            frames,
+            test.size);
+      }
+    }
+    return all.list();
+  }
+}

@@ -1,0 +1,313 @@
+package io.coppice.data;
+
+import io.coppice.common.user.DataFormatException;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+
+/**
+ * The values of a data set in memory. Each kind of source answers for itself; the defaults suit
+ * arrays.
+ */
+public interface Samples {
+
+  /** Writes an image's values to {@code target} from {@code offset} on. */
+  void copy(int sample, float[] target, int offset);
+
+  /** What people call a sample: the file of an image, else its position. */
+  default String name(int sample) {
+    return String.valueOf(sample);
+  }
+
+  /**
+   * The same samples as a network takes them. Only the number of their classes is ignored.
+   *
+   * @return empty if that is not possible
+   */
+  default Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
+    return Optional.empty();
+  }
+
+  /** Whether a run may want these in another size and other colours. */
+  default boolean areResizable() {
+    return false;
+  }
+
+  /** The names of the columns; empty if they have none. */
+  default List<String> features() {
+    return List.of();
+  }
+
+  /** The owner's codes for a missing value in one of the {@link #features}. */
+  default List<String> gaps(String column) {
+    return List.of();
+  }
+
+  /** See {@link Dataset#leftOutRows}. */
+  default BitSet leftOutRows() {
+    return new BitSet();
+  }
+
+  /** The same samples, but nobody learns from a column; empty if they have no columns. */
+  default Optional<Samples> without(String column) {
+    return Optional.empty();
+  }
+
+  /** A sentence to append on how to map classes that a run does not know; it may be empty. */
+  default String adviceOnClasses(DataSpec spec) {
+    return "";
+  }
+
+  /** A hash of these columns of a sample; empty if it has no columns. */
+  default OptionalLong hash(int sample, List<String> columns) {
+    return OptionalLong.empty();
+  }
+
+  /**
+   * All samples with the label of a run; empty if there is no choice of labels.
+   *
+   * @param label its column; empty to keep the present one
+   * @param isNumber whether the run predicts a number
+   */
+  default Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
+    return Optional.empty();
+  }
+
+  /** Tests whether the label of a sample is one of a run's codes for a missing value. */
+  default IntPredicate hasLabelGap(DataSpec spec) {
+    return _ -> false;
+  }
+
+  /**
+   * The label of each sample in a private run, as text.
+   *
+   * @throws DataFormatException if the run must not read the data like this
+   */
+  default IntFunction<String> privateLabels(Dataset data, DataSpec spec) {
+    data.labels().check();
+    return data.labels()::name;
+  }
+
+  /**
+   * The inputs that a run's columns make of these values.
+   *
+   * @param warnings takes what seems not to fit the run
+   * @throws DataFormatException if a column is missing
+   */
+  default Samples asInputs(List<Feature> columns, Notes warnings) {
+    return this;
+  }
+
+  /** How a run should prepare {@code data}, a view of these samples. */
+  default DataSpec propose(Dataset data, List<String> classes, Notes notes) {
+    if (!areImages()) {
+      Labels.noteNumbered(classes, notes);
+    }
+    return DataSpec.ofClasses(classes).scaledBy(usualScaling(data));
+  }
+
+  /** What people call a channel: for a table, its file and column. */
+  default String channelName(int channel) {
+    return "Feature " + channel + " (counted from 0)";
+  }
+
+  /**
+   * Ramps are bounded, so they hide another unit. This is the mean of the cells behind them.
+   *
+   * @return by a column's first channel, in the run's deviations from the run's mean
+   */
+  default Map<Integer, Double> meansBehindRamps(int[] samples) {
+    return Map.of();
+  }
+
+  /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
+  default PixelScaling usualScaling(Dataset data) {
+    return Moments.of(RareValueSuppression.withoutWildValues(data, Bounds::widened));
+  }
+
+  /**
+   * For each column of only 0 and 1, in the order of the owner's table: which of these samples have
+   * a 1.
+   */
+  default List<BitSet> flags(int[] samples) {
+    return List.of();
+  }
+
+  /** Whether the values come from bytes of brightness. */
+  default boolean areImages() {
+    return false;
+  }
+
+  /**
+   * The same values, but each word and number of a table belongs to at least five people, or to
+   * nobody.
+   *
+   * @param samples those that count
+   * @param persons of each of these samples
+   */
+  default Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
+    return this;
+  }
+
+  /**
+   * One byte per value, as in a file; 255 becomes 1.
+   *
+   * @param usual what runs on published data usually do; empty for other images
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> usual) implements Samples {
+
+    private static final float[] FRACTIONS = new float[256];
+
+    static {
+      for (int i = 0; i < FRACTIONS.length; i++) {
+        FRACTIONS[i] = i / 255f;
+      }
+    }
+
+    public OfBytes(byte[] bytes, int sampleSize) {
+      this(bytes, sampleSize, Optional.empty());
+    }
+
+    @Override
+    public PixelScaling usualScaling(Dataset data) {
+      return usual.orElse(PixelScaling.none(data.channels()));
+    }
+
+    @Override
+    public boolean areImages() {
+      return true;
+    }
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      int from = sample * sampleSize;
+      for (int i = 0; i < sampleSize; i++) {
+        target[offset + i] = FRACTIONS[bytes[from + i] & 0xff];
+      }
+    }
+  }
+
+  /** Measurements, one array per sample. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  record OfFloats(float[][] images) implements Samples {
+
+    /** An array does not say which of its dimensions are channels. */
+    @Override
+    public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
+      List<Integer> lengths = found.lengths();
+      boolean isSameSize = found.sampleSize() == wanted.sampleSize();
+      if (lengths.equals(wanted.lengths())
+          || (lengths.size() == 1 && wanted.channels() == 1 && isSameSize)) {
+        return Optional.of(this);
+      }
+      return lengths.size() == 2 && lengths.reversed().equals(wanted.lengths())
+          ? Optional.of(new Transposed(this, lengths.getFirst(), lengths.getLast()))
+          : Optional.empty();
+    }
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      System.arraycopy(images[sample], 0, target, offset, images[sample].length);
+    }
+  }
+
+  /** Samples whose rows become columns, such as signals that were stored step by step. */
+  record Transposed(Samples source, int rows, int columns) implements Samples {
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      float[] values = new float[rows * columns];
+      source.copy(sample, values, 0);
+      for (int i = 0; i < values.length; i++) {
+        target[offset + i % columns * rows + i / columns] = values[i];
+      }
+    }
+  }
+
+  /** Changed values in the same channels. */
+  interface Derived extends Samples {
+    Samples source();
+
+    @Override
+    default String channelName(int channel) {
+      return source().channelName(channel);
+    }
+
+    @Override
+    default Map<Integer, Double> meansBehindRamps(int[] samples) {
+      return source().meansBehindRamps(samples);
+    }
+  }
+
+  /** Values that are rounded at some positions in a sample. */
+  record Rounded(Samples source, Map<Integer, Microaggregation> levels) implements Derived {
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      source.copy(sample, target, offset);
+      levels.forEach((i, own) -> target[offset + i] = own.round(target[offset + i]));
+    }
+  }
+
+  /** Values with limits for each position in a sample. */
+  record Clamped(Samples source, List<Bounds> bounds) implements Derived {
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      source.copy(sample, target, offset);
+      for (int i = 0; i < bounds.size(); i++) {
+        target[offset + i] = bounds.get(i).clamp(target[offset + i]);
+      }
+    }
+  }
+
+  /** Samples of {@code size} values that are computed only once. */
+  record Cached(Samples source, int size, Map<Integer, float[]> known) implements Derived {
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      float[] values = known.get(sample);
+      if (values == null) {
+        source.copy(sample, target, offset);
+        known.put(sample, Arrays.copyOfRange(target, offset, offset + size));
+      } else {
+        System.arraycopy(values, 0, target, offset, size);
+      }
+    }
+  }
+
+  /** Values with a scaling for each channel, which has {@code plane} values. */
+  record Scaled(Samples source, PixelScaling scaling, int plane) implements Derived {
+
+    @Override
+    public String name(int sample) {
+      return source.name(sample);
+    }
+
+    @Override
+    public boolean areImages() {
+      return source.areImages();
+    }
+
+    @Override
+    public List<BitSet> flags(int[] samples) {
+      return source.flags(samples);
+    }
+
+    @Override
+    public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
+      return new Scaled(source.withoutRareValues(samples, persons, notes), scaling, plane);
+    }
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      source.copy(sample, target, offset);
+      scaling.apply(target, offset, plane);
+    }
+  }
+}

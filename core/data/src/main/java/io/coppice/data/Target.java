@@ -1,0 +1,42 @@
+package io.coppice.data;
+
+import static io.coppice.common.Preconditions.illegal;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+
+/**
+ * A number to predict. The network learns {@code (number - mean) / deviation}.
+ *
+ * @param deviation above 0
+ * @param unit for people; may be empty
+ */
+@JsonInclude(JsonInclude.Include.NON_EMPTY)
+public record Target(double mean, double deviation, String unit) {
+
+  /**
+   * @throws IllegalArgumentException if a number is not finite, or the deviation not above 0
+   */
+  public Target {
+    unit = unit == null ? "" : unit;
+    if (!Double.isFinite(mean) || !(deviation > 0 && deviation < Double.POSITIVE_INFINITY)) {
+      throw illegal(
+          "The target has mean %s and deviation %s; they must be finite, and the deviation"
+              + " above 0.",
+          mean, deviation);
+    }
+  }
+
+  /** A number of which only the range is known. That range is two deviations to each side. */
+  public static Target ofRange(double low, double high) {
+    return new Target((low + high) / 2, (high - low) / 4, "");
+  }
+
+  float scaled(double number) {
+    return (float) ((number - mean) / deviation);
+  }
+
+  /** The number that an output of the network means. */
+  public double number(float output) {
+    return mean + deviation * output;
+  }
+}

@@ -1,0 +1,65 @@
+package io.coppice.data;
+
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The words of a category, or the classes of a run. Capital letters matter only between words that
+ * it lists in both spellings.
+ */
+public final class Vocabulary {
+
+  // A search in a list would take a time that tells where in it the words are.
+  private final Map<String, Integer> exact = new LinkedHashMap<>();
+  private final Map<String, Integer> folded = new HashMap<>();
+
+  public Vocabulary(List<String> words) {
+    for (int i = 0; i < words.size(); i++) {
+      String word = Notation.composed(words.get(i));
+      exact.putIfAbsent(word, i);
+      folded.putIfAbsent(folded(word), i);
+    }
+  }
+
+  /** Equal for all spellings of a word. The genotypes AA, Aa and aa stay three words. */
+  public static String folded(String word) {
+    String lower = word.toLowerCase(Locale.ROOT);
+    return lower.length() == 2 && lower.charAt(0) == lower.charAt(1) ? word : lower;
+  }
+
+  /** The position of a word in the list; -1 if it is unknown. */
+  public int indexOf(String word) {
+    return exact.getOrDefault(word, folded.getOrDefault(folded(word), -1));
+  }
+
+  public boolean contains(String word) {
+    return indexOf(word) >= 0;
+  }
+
+  /** The words and their usual spellings, for runtimes that can only compare exactly. */
+  public List<String> spellings() {
+    return exact.keySet().stream()
+        .flatMap(
+            word ->
+                Stream.of(
+                    word,
+                    folded(word),
+                    word.toUpperCase(Locale.ROOT),
+                    capitalised(word, "^\\p{L}"),
+                    capitalised(word, "(?<!\\p{L})\\p{L}")))
+        .distinct()
+        .filter(this::contains)
+        .toList();
+  }
+
+  private static String capitalised(String word, String letters) {
+    return Pattern.compile(letters)
+        .matcher(folded(word))
+        .replaceAll(letter -> letter.group().toUpperCase(Locale.ROOT));
+  }
+}

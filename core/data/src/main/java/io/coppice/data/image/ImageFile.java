@@ -1,0 +1,211 @@
+package io.coppice.data.image;
+
+import com.drew.imaging.FileType;
+import com.drew.imaging.FileTypeDetector;
+import com.drew.imaging.ImageMetadataReader;
+import com.drew.imaging.ImageProcessingException;
+import com.drew.metadata.exif.ExifIFD0Directory;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
+import java.io.BufferedInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import javax.imageio.ImageIO;
+import javax.imageio.ImageReadParam;
+import javax.imageio.ImageReader;
+import javax.imageio.stream.ImageInputStream;
+import javax.imageio.stream.MemoryCacheImageInputStream;
+
+/**
+ * A file with an image. Its content shows the format; its name may be wrong.
+ *
+ * @param name what the user calls it
+ * @param part empty for the whole image
+ */
+public record ImageFile(String name, Content content, Optional<Photo.Part> part) {
+
+  public ImageFile(String name, Content content) {
+    this(name, content, Optional.empty());
+  }
+
+  /** Opens a file. */
+  public interface Content {
+    InputStream open() throws IOException;
+  }
+
+  /** Size of an image as it was seen. */
+  record Size(int height, int width) {}
+
+  /** A file without a usable image. The message is a sentence that names it. */
+  static final class UnusableException extends Exception {
+    UnusableException(ImageFile file, String problem) {
+      super(file.name + " " + problem + ".");
+    }
+  }
+
+  private static final Set<FileType> READABLE =
+      EnumSet.of(
+          FileType.Jpeg, FileType.Png, FileType.WebP, FileType.Gif, FileType.Bmp, FileType.Tiff);
+
+  private static final String USUAL_NAMES =
+      "(?i).*\\.(jpe?g|jfif|png|webp|gif|bmp|tiff?|hei[cf]|avif|psd|arw|crw|cr2|nef|orf|raf|rw2)";
+
+  /** Scaling still averages so many rows and columns for each pixel, against aliasing. */
+  private static final int OVERSAMPLING = 4;
+
+  /** All usual sizes are scaled from the same pixels. */
+  private static final int MIN_KEPT = OVERSAMPLING * Images.USUAL_MAX;
+
+  public static ImageFile at(Path path, String name) {
+    return new ImageFile(name, () -> Files.newInputStream(path));
+  }
+
+  /** Whether the file was meant to be an image. It may be broken, or in a format of few tools. */
+  public boolean isImage() {
+    try {
+      return name.matches(USUAL_NAMES) || READABLE.contains(type());
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private FileType type() throws IOException {
+    try (InputStream in = new BufferedInputStream(content.open(), 64)) {
+      FileType type = FileTypeDetector.detectFileType(in);
+      // Most TIFF files start like those of a certain camera.
+      return type == FileType.Arw && !name.matches("(?i).*\\.arw") ? FileType.Tiff : type;
+    }
+  }
+
+  /** Its size, without decoding it. */
+  Size size() throws UnusableException {
+    if (part.isPresent()) {
+      return part.get().size();
+    }
+    return read(
+        (reader, orientation) -> {
+          int height = reader.getHeight(0);
+          int width = reader.getWidth(0);
+          return orientation < 5 ? new Size(height, width) : new Size(width, height);
+        });
+  }
+
+  /**
+   * The image as it was seen. Of a large JPEG or PNG, only every n-th row and column is kept.
+   *
+   * @param side the longer side that it will be scaled to, in pixels
+   */
+  Image decode(int side) throws UnusableException {
+    if (part.isPresent()) {
+      return part.get().decode(side);
+    }
+    return read(
+        (reader, orientation) -> {
+          // A small file may claim a huge image.
+          DataFiles.checkSize(name, 4.0 * reader.getHeight(0) * reader.getWidth(0));
+          ImageReadParam kept = reader.getDefaultReadParam();
+          int step =
+              Math.min(reader.getHeight(0), reader.getWidth(0))
+                  / Math.max(MIN_KEPT, OVERSAMPLING * side);
+          if (step > 1 && reader.getFormatName().matches("(?i)jpe?g|png")) {
+            kept.setSourceSubsampling(step, step, step / 2, step / 2);
+          }
+          return ImageColours.of(reader.read(0, kept)).turned(orientation);
+        });
+  }
+
+  private interface Reading<T> {
+    T from(ImageReader reader, int orientation) throws IOException;
+  }
+
+  private <T> T read(Reading<T> reading) throws UnusableException {
+    List<String> warnings = new ArrayList<>();
+    try {
+      FileType type = type();
+      if (!READABLE.contains(type)) {
+        throw new UnusableException(
+            this,
+            type == FileType.Unknown
+                ? "is not an image"
+                : "has the format " + type.getName() + "; save it as JPEG or PNG");
+      }
+      if (type == FileType.WebP) {
+        checkLength();
+      }
+      int orientation = orientation(type);
+      try (ImageInputStream in = new MemoryCacheImageInputStream(content.open())) {
+        Iterator<ImageReader> readers = ImageIO.getImageReaders(in);
+        if (!readers.hasNext()) {
+          throw new EOFException();
+        }
+        ImageReader reader = readers.next();
+        try {
+          reader.setInput(in);
+          reader.addIIOReadWarningListener((source, warning) -> warnings.add(warning));
+          T result = reading.from(reader, orientation);
+          if (warnings.stream().anyMatch(ImageFile::isDamage)) {
+            throw new EOFException();
+          }
+          return result;
+        } finally {
+          reader.dispose();
+        }
+      }
+    } catch (DataFormatException e) {
+      throw e;
+    } catch (IOException | RuntimeException e) { // decoders throw anything at broken files
+      boolean isCutOff = isEnd(e) || warnings.stream().anyMatch(ImageFile::isDamage);
+      throw new UnusableException(
+          this,
+          isCutOff ? "is truncated" : "is damaged, or a kind of image that Coppice cannot decode");
+    }
+  }
+
+  /** The decoder of WebP makes up the rest of a file that was cut off. */
+  private void checkLength() throws IOException {
+    try (InputStream in = content.open()) {
+      ByteBuffer start = ByteBuffer.wrap(in.readNBytes(8)).order(ByteOrder.LITTLE_ENDIAN);
+      in.skipNBytes(Integer.toUnsignedLong(start.getInt(4)));
+    }
+  }
+
+  /** That of JPEG makes it up, too, but says so in a warning. Others are harmless. */
+  private static boolean isDamage(String warning) {
+    return warning.matches("(?i).*(truncated|premature|corrupt).*")
+        && !warning.contains("extraneous bytes");
+  }
+
+  private static boolean isEnd(Throwable failure) {
+    return failure != null
+        && (failure instanceof EOFException
+            || String.valueOf(failure.getMessage()).matches("(?i).*invalid (chunk|block) length.*")
+            || isEnd(failure.getCause()));
+  }
+
+  /** EXIF's number for how the camera was held; 1 is upright. */
+  private int orientation(FileType type) throws IOException {
+    try (InputStream in = new BufferedInputStream(content.open())) {
+      return ImageMetadataReader.readMetadata(in, -1, type)
+          .getDirectoriesOfType(ExifIFD0Directory.class)
+          .stream()
+          .map(directory -> directory.getInteger(ExifIFD0Directory.TAG_ORIENTATION))
+          .filter(Objects::nonNull)
+          .findFirst()
+          .orElse(1);
+    } catch (ImageProcessingException e) {
+      return 1; // the decoder will say what is wrong
+    }
+  }
+}

@@ -1,0 +1,433 @@
+package io.coppice.data.image;
+
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.random.SplitMix64;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.ImageFit;
+import io.coppice.data.Labels;
+import io.coppice.data.Moments;
+import io.coppice.data.Notes;
+import io.coppice.data.PixelScaling;
+import io.coppice.data.SampleGroups;
+import io.coppice.data.Samples;
+import io.coppice.data.image.ImageFile.Size;
+import io.coppice.data.image.ImageFile.UnusableException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.IntToLongFunction;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import java.util.zip.CRC32;
+
+/** Decoded images, all in one format. Keeps the files, because a run may want another format. */
+public final class Images implements Samples {
+
+  /** Larger images are scaled down unless a run wants more: training would take too long. */
+  static final int USUAL_MAX = 128;
+
+  /** Large photos get the size of their usual network at once, so they are decoded only once. */
+  public static final int PHOTO_SIDE = 96;
+
+  /** The class of crops without an object. A model that has it was trained on crops. */
+  public static final String BACKGROUND = "background";
+
+  /** The folder for saved crops that have no class yet. */
+  public static final String UNSORTED = "unsorted";
+
+  /** What the saved crops of one track have in their names. */
+  public static final Pattern TRACK = Pattern.compile("track-\\d+-\\p{XDigit}{8}");
+
+  private static final int SCALING_SAMPLES = 1000;
+
+  /** With a smaller one, the images of a partner with other light would become huge inputs. */
+  private static final double MIN_DEVIATION = 0.1;
+
+  /**
+   * An image in a file.
+   *
+   * @param className empty if nobody knows it
+   * @param place start of a message about the sample
+   * @param row in its table, and in the columns with names
+   */
+  public record Sample(ImageFile file, String className, String place, int row) {
+
+    /** A hash of the photo or track that it was cut from; empty for other images. */
+    OptionalLong origin() {
+      if (file.part().isPresent()) {
+        return OptionalLong.of(file.part().get().photo().hash());
+      }
+      Matcher track = TRACK.matcher(file.name());
+      return track.find() ? OptionalLong.of(SplitMix64.seed(track.group())) : OptionalLong.empty();
+    }
+  }
+
+  /**
+   * What a network takes.
+   *
+   * @param channels 1 for grey, 3 for red, green, blue
+   */
+  record Format(int channels, int height, int width, ImageFit fit) {
+
+    int size() {
+      return channels * height * width;
+    }
+  }
+
+  /**
+   * @param image empty if the file has none
+   * @param problem why there is no image
+   * @param hash of the decoded image, which does not depend on other images
+   */
+  private record Result(Sample sample, Optional<Image> image, String problem, long hash) {
+
+    static Result of(Sample sample, Size size) {
+      try {
+        Image image = sample.file.decode(USUAL_MAX);
+        CRC32 sum = new CRC32();
+        sum.update(image.pixels());
+        long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
+        Image fitted = image.fitted(ImageFit.CROP, size.height(), size.width());
+        return new Result(sample, Optional.of(fitted), "", hash);
+      } catch (UnusableException e) {
+        return new Result(sample, Optional.empty(), e.getMessage(), 0);
+      }
+    }
+  }
+
+  /** The bytes of all images, as in an {@link Image}. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Pixels(byte[] high, byte[] low) {}
+
+  /** Where the images come from; empty for those of an array. */
+  private final List<Sample> samples;
+
+  private final Format format;
+  private final byte[] bytes;
+
+  /** As {@link Image#lowBytes}. */
+  private final byte[] lowBytes;
+
+  private final Samples values;
+
+  /** What happens to the sizes unless a run says something else; empty if nothing does. */
+  private final String advice;
+
+  /** The images before a run wanted another format. */
+  private final Images original;
+
+  /** In the format of the latest run. All its agents in this process share it. */
+  private Images latest = this;
+
+  private Images(
+      List<Sample> samples, Format format, Pixels pixels, String advice, Images original) {
+    this.samples = samples;
+    this.format = format;
+    this.bytes = pixels.high();
+    this.lowBytes = pixels.low();
+    this.values = new Samples.OfBytes(bytes, format.size());
+    this.advice = advice;
+    this.original = original == null ? this : original;
+  }
+
+  /**
+   * Images from an array, all of one size.
+   *
+   * @param shape of an image with 1 or 3 channels
+   * @param bytes image after image: channel, row, column. Not copied
+   */
+  public static Dataset ofArray(Dataset.Shape shape, byte[] bytes, Labels labels) {
+    Format format = new Format(shape.channels(), shape.height(), shape.width(), ImageFit.CROP);
+    return new Dataset(
+        shape, new Images(List.of(), format, new Pixels(bytes, new byte[0]), "", null), labels);
+  }
+
+  /**
+   * Decodes images in parallel, in their usual size. Leaves out broken ones.
+   *
+   * @param grouping finds the people, from each image's row and hash
+   * @throws DataFormatException if none is left
+   */
+  public static Dataset read(
+      List<Sample> samples, BiFunction<int[], IntToLongFunction, SampleGroups> grouping) {
+    List<Size> sizes = samples.parallelStream().flatMap(Images::size).toList();
+    Size size = usual(sizes);
+    checkSize(samples.size(), 3 * size.height() * size.width());
+    List<Result> results = samples.parallelStream().map(sample -> Result.of(sample, size)).toList();
+    List<Result> good = results.stream().filter(result -> result.image.isPresent()).toList();
+    List<Diagnostic> notes =
+        good.size() < results.size() ? List.of(leftOut(results, good)) : List.of();
+    Labels.Builder labels = new Labels.Builder();
+    good.forEach(result -> labels.add(result.sample.className, () -> result.sample.place));
+    int channels =
+        good.stream().mapToInt(result -> result.image.get().channels()).max().orElseThrow();
+    Format format = new Format(channels, size.height(), size.width(), ImageFit.CROP);
+    boolean isDeep = good.stream().anyMatch(result -> result.image.get().isDeep());
+    Pixels pixels = pixels(good.size(), format, isDeep, i -> good.get(i).image.get());
+    String advice = sizes.stream().allMatch(size::equals) ? "" : resized(size);
+    List<Sample> kept = good.stream().map(Result::sample).toList();
+    long[] hashes = good.stream().mapToLong(Result::hash).toArray();
+    int[] rows = kept.stream().mapToInt(Sample::row).toArray();
+    SampleGroups people = grouping.apply(rows, i -> hashes[i]);
+    people.keepTogether(new VideoFrames(kept, pixels.high()));
+    people.countAsOne(kept.stream().map(Sample::origin).toList());
+    Labels found = labels.build();
+    Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
+    return new Dataset(shape, new Images(kept, format, pixels, advice, null), found, people)
+        .noting(notes)
+        .noting(isDeep ? aboutRange(pixels.high()) : List.of());
+  }
+
+  /** The same for images that name no people. */
+  public static Dataset read(List<Sample> samples) {
+    return read(samples, (rows, content) -> new SampleGroups(rows.length, content));
+  }
+
+  /**
+   * The regions of each image, as samples without people.
+   *
+   * @param data images as they were read
+   * @param areObjects whether a network sees the {@linkplain Box#crop crop} of each region
+   * @throws DataFormatException if the data are no image files, or no region is inside any
+   */
+  public static Dataset regions(Dataset data, Map<String, Box> regions, boolean areObjects) {
+    if (files(data).isEmpty() || part(data, 0).isPresent()) {
+      throw new DataFormatException("Regions need image files without labelled boxes.");
+    }
+    List<Sample> parts = new ArrayList<>();
+    for (Sample whole : files(data)) {
+      Photo photo = new Photo(whole.file);
+      regions.forEach(
+          (name, box) ->
+              parts.add(
+                  new Sample(photo.part(box, areObjects, name), whole.className, whole.place, 0)));
+    }
+    return read(parts).noting(data.notes());
+  }
+
+  /** Where in its photo a sample is; empty if it is a whole image. */
+  public static Optional<Photo.Part> part(Dataset data, int sample) {
+    List<Sample> files = files(data);
+    return files.isEmpty() ? Optional.empty() : files.get(data.position(sample)).file.part();
+  }
+
+  /** None unless the data are image files as they were read. */
+  private static List<Sample> files(Dataset data) {
+    return data.samples() instanceof Images images ? images.samples : List.of();
+  }
+
+  /** Of each image file, its width divided by its height. */
+  public static DoubleStream proportions(Dataset data) {
+    return files(data).parallelStream()
+        .flatMap(Images::size)
+        .mapToDouble(size -> (double) size.width() / size.height());
+  }
+
+  /** Many scanners write 12 bits into files with 16. */
+  private static List<Diagnostic> aboutRange(byte[] high) {
+    return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16)
+        ? List.of(
+            Diagnostic.warning(
+                "low-bit-depth",
+                "The images use only the lowest 12 of their 16 bits, so a pretrained network"
+                    + " sees them almost black. Multiply their values by 16."))
+        : List.of();
+  }
+
+  private static void checkSize(double images, int size) {
+    DataFiles.checkSize("This data set of images", images * size);
+  }
+
+  private static Pixels pixels(
+      int count, Format format, boolean isDeep, IntFunction<Image> images) {
+    int size = format.size();
+    checkSize(count, isDeep ? 2 * size : size);
+    Pixels all = new Pixels(new byte[count * size], new byte[isDeep ? count * size : 0]);
+    IntStream.range(0, count)
+        .parallel()
+        .forEach(
+            i -> {
+              Image image = images.apply(i).in(format.channels);
+              System.arraycopy(image.pixels(), 0, all.high(), i * size, size);
+              if (isDeep) { // the same byte twice is the same brightness in 16 bits
+                System.arraycopy(
+                    image.isDeep() ? image.lowBytes() : image.pixels(),
+                    0,
+                    all.low(),
+                    i * size,
+                    size);
+              }
+            });
+    return all;
+  }
+
+  private static Stream<Size> size(Sample sample) {
+    try {
+      return Stream.of(sample.file.size());
+    } catch (UnusableException e) {
+      return Stream.empty(); // decoding it will give the reason
+    }
+  }
+
+  /** The medians, with a limit. */
+  private static Size usual(List<Size> sizes) {
+    int height = median(sizes, Size::height);
+    int width = median(sizes, Size::width);
+    int longer = Math.max(height, width);
+    if (longer > USUAL_MAX && Math.min(height, width) >= Math.max(PHOTO_SIDE, longer / 2)) {
+      return new Size(PHOTO_SIDE, PHOTO_SIDE);
+    }
+    double scale = Math.min(1, (double) USUAL_MAX / longer);
+    return new Size(
+        Math.max(1, (int) Math.round(height * scale)),
+        Math.max(1, (int) Math.round(width * scale)));
+  }
+
+  private static int median(List<Size> sizes, Function<Size, Integer> length) {
+    return sizes.stream().map(length).sorted().skip(sizes.size() / 2).findFirst().orElse(1);
+  }
+
+  private static Diagnostic leftOut(List<Result> all, List<Result> good) {
+    String first =
+        all.stream().map(Result::problem).filter(text -> !text.isEmpty()).findFirst().orElseThrow();
+    if (good.isEmpty()) {
+      throw new DataFormatException("None of %,d images can be read. %s", all.size(), first);
+    }
+    Set<String> lost = new TreeSet<>(all.stream().map(r -> r.sample.className).toList());
+    good.forEach(result -> lost.remove(result.sample.className));
+    return Diagnostic.warning(
+        "unreadable-images",
+        "Skipped %,d of %,d images. %s%s",
+        all.size() - good.size(),
+        all.size(),
+        first,
+        lost.isEmpty() ? "" : " No image is left of " + String.join(", ", lost) + ".");
+  }
+
+  private static String resized(Size size) {
+    return format(
+        "The images are scaled and cropped to %d x %d. For another size, add --set"
+            + " \"data.pictures.size=[HEIGHT, WIDTH]\".",
+        size.width(), size.height());
+  }
+
+  @Override
+  public boolean areImages() {
+    return true;
+  }
+
+  /**
+   * Standardises each channel. Definitions are public, and two decimals say little about an image.
+   */
+  @Override
+  public PixelScaling usualScaling(Dataset data) {
+    int step = 1 + data.size() / SCALING_SAMPLES;
+    PixelScaling exact = Moments.of(data.where(i -> i % step == 0));
+    return new PixelScaling(rounded(exact.means(), 0), rounded(exact.deviations(), MIN_DEVIATION));
+  }
+
+  private static List<Double> rounded(List<Double> values, double least) {
+    return values.stream().map(value -> Math.max(least, Math.round(100 * value) / 100.0)).toList();
+  }
+
+  @Override
+  public boolean areResizable() {
+    return true;
+  }
+
+  @Override
+  public DataSpec propose(Dataset data, List<String> classes, Notes notes) {
+    notes.addIf(!advice.isEmpty(), advice);
+    notes.warnIf(
+        classes.size() == 1,
+        "single-class",
+        "All images are of one class, %s.",
+        DataSpec.listed(classes));
+    return Samples.super.propose(data, classes, notes);
+  }
+
+  /**
+   * Decodes the images again if a run wants another format.
+   *
+   * @throws DataFormatException if a file has changed since it was first read
+   */
+  @Override
+  public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
+    boolean isImage = wanted.height() > 1 && (wanted.channels() == 1 || wanted.channels() == 3);
+    return isImage
+        ? Optional.of(
+            original.in(new Format(wanted.channels(), wanted.height(), wanted.width(), fit)))
+        : Optional.empty();
+  }
+
+  private synchronized Images in(Format wanted) {
+    if (wanted.equals(format)) { // without the advice, because the run has chosen the size
+      return new Images(samples, format, new Pixels(bytes, lowBytes), "", this);
+    }
+    if (!wanted.equals(latest.format)) {
+      int count = bytes.length / format.size();
+      Pixels fitted =
+          pixels(
+              count,
+              wanted,
+              lowBytes.length > 0,
+              i -> decode(i, wanted).fitted(wanted.fit, wanted.height, wanted.width));
+      latest = new Images(samples, wanted, fitted, "", this);
+    }
+    return latest;
+  }
+
+  private Image stored(int sample) {
+    int from = sample * format.size();
+    int to = from + format.size();
+    return new Image(
+        format.channels,
+        format.height,
+        format.width,
+        Arrays.copyOfRange(bytes, from, to),
+        lowBytes.length == 0 ? lowBytes : Arrays.copyOfRange(lowBytes, from, to));
+  }
+
+  private Image decode(int sample, Format wanted) {
+    boolean hasSize =
+        wanted.equals(new Format(wanted.channels, format.height, format.width, format.fit));
+    if (samples.isEmpty() || hasSize) {
+      return stored(sample);
+    }
+    try {
+      return samples.get(sample).file.decode(Math.max(wanted.height, wanted.width));
+    } catch (UnusableException e) {
+      throw new DataFormatException(e, "%s It was an image before.", e.getMessage());
+    }
+  }
+
+  @Override
+  public String name(int sample) {
+    return samples.isEmpty() ? String.valueOf(sample) : samples.get(sample).file.name();
+  }
+
+  @Override
+  public void copy(int sample, float[] target, int offset) {
+    if (lowBytes.length == 0) {
+      values.copy(sample, target, offset);
+    } else {
+      stored(sample).copy(target, offset);
+    }
+  }
+}

@@ -1,0 +1,95 @@
+package io.coppice.data.image;
+
+import io.coppice.common.random.SplitMix64;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.ImageFit;
+import io.coppice.data.image.ImageFile.Size;
+import io.coppice.data.image.ImageFile.UnusableException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.ref.WeakReference;
+import java.util.Arrays;
+import java.util.Optional;
+
+/** An image file from which several samples are cut. Thread-safe. */
+public final class Photo {
+
+  /**
+   * A sample in a photo.
+   *
+   * @param isObject whether the network sees the box's {@linkplain Box#crop crop}, or only the box
+   * @param region the user's name for the box; empty for one from a label file
+   */
+  public record Part(Photo photo, Box box, boolean isObject, String region) {
+
+    Size size() {
+      return isObject
+          ? new Size(Images.PHOTO_SIDE, Images.PHOTO_SIDE)
+          : new Size(box.height(), box.width());
+    }
+
+    /** As {@link ImageFile#decode}. */
+    Image decode(int side) throws UnusableException {
+      if (!photo.box.contains(box)) {
+        throw new UnusableException(
+            photo.file,
+            "has %d x %d pixels, so the region %s is not inside it"
+                .formatted(photo.box.width(), photo.box.height(), region));
+      }
+      if (!isObject) {
+        return photo.pixels().part(box);
+      }
+      int scaled = side > Images.USUAL_MAX ? side : Images.PHOTO_SIDE;
+      return photo.pixels().part(box.crop(photo.box)).fitted(ImageFit.STRETCH, scaled, scaled);
+    }
+  }
+
+  private final ImageFile file;
+  private final Box box;
+  private final long hash;
+
+  /** Parts are read one after the other. All photos together would not fit into memory. */
+  private WeakReference<Image> decoded = new WeakReference<>(null);
+
+  /**
+   * @throws DataFormatException if the file is no image
+   */
+  public Photo(ImageFile file) {
+    this.file = file;
+    try (InputStream in = file.content().open()) {
+      Size size = file.size();
+      box = new Box(0, 0, size.width(), size.height());
+      byte[] bytes = in.readAllBytes();
+      hash = SplitMix64.seed(bytes.length, Arrays.hashCode(bytes));
+    } catch (UnusableException e) {
+      throw new DataFormatException(e, "%s", e.getMessage());
+    } catch (IOException e) {
+      throw DataFormatException.unreadable(file.name(), e);
+    }
+  }
+
+  /** The whole photo, as it was seen. */
+  public Box box() {
+    return box;
+  }
+
+  /** Of the file's bytes. So it stays when the file is renamed, or its boxes are corrected. */
+  public long hash() {
+    return hash;
+  }
+
+  /** A part of the photo as an image. The parameters are those of {@link Part}. */
+  public ImageFile part(Box part, boolean isObject, String region) {
+    return new ImageFile(
+        file.name(), file.content(), Optional.of(new Part(this, part, isObject, region)));
+  }
+
+  private synchronized Image pixels() throws UnusableException {
+    Image image = decoded.get();
+    if (image == null) {
+      image = file.decode(box.longerSide());
+      decoded = new WeakReference<>(image);
+    }
+    return image;
+  }
+}

@@ -1,0 +1,50 @@
+package io.coppice.data.partition;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
+import java.util.Map;
+
+/** A way to divide the samples of a data set among agents. */
+@FunctionalInterface
+public interface Partitioner {
+
+  /**
+   * Divides the samples.
+   *
+   * @param data as {@link #prepare} returns it
+   * @param agents at least 1
+   * @param seed the same seed gives the same shares on every machine
+   * @return every agent's samples as indices into {@code data}, none of them twice
+   * @throws IllegalArgumentException if the samples cannot be divided like this
+   * @throws DataFormatException if shares from a file do not fit the data
+   */
+  int[][] split(Dataset data, int agents, long seed);
+
+  /**
+   * The data without what would tell an agent's samples from others, such as the name of a
+   * hospital.
+   *
+   * @throws DataFormatException if the data cannot be divided like this
+   */
+  default Dataset prepare(Dataset data) {
+    return data;
+  }
+
+  /**
+   * The samples of each site by its name, in the order of the agents; empty unless a column divides
+   * the data.
+   */
+  default Map<String, int[]> sites(Dataset data) {
+    return Map.of();
+  }
+
+  /** The same, but a site with fewer people than this joins the next larger one. */
+  default Partitioner joiningSites(Dataset data, int people) {
+    return this;
+  }
+
+  /** The same, but shares of random size have at least so many samples. */
+  default Partitioner withAtLeast(int samples) {
+    return this;
+  }
+}

@@ -1,0 +1,41 @@
+package io.coppice.data.source;
+
+import static io.coppice.common.Numbers.count;
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.Diagnostic;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Counts the faults in many files by their kind, and names the first ones of each kind. */
+final class Tally {
+
+  private static final int NAMED = 5;
+
+  private record Kind(String code, String sentence, String noun) {}
+
+  private final Map<Kind, List<String>> places = new LinkedHashMap<>();
+
+  /**
+   * @param sentence without a full stop; its {@code %s} becomes the number and the noun
+   */
+  void add(String code, String sentence, String noun, String place) {
+    places.computeIfAbsent(new Kind(code, sentence, noun), _ -> new ArrayList<>()).add(place);
+  }
+
+  List<Diagnostic> notes() {
+    List<Diagnostic> notes = new ArrayList<>();
+    places.forEach(
+        (kind, all) ->
+            notes.add(
+                Diagnostic.warning(
+                    kind.code,
+                    "%s (%s%s).",
+                    format(kind.sentence, count(all.size(), kind.noun)),
+                    String.join("; ", all.subList(0, Math.min(NAMED, all.size()))),
+                    all.size() > NAMED ? "; ..." : "")));
+    return notes;
+  }
+}

@@ -1,0 +1,188 @@
+package io.coppice.data.statistics;
+
+import io.coppice.common.Numbers;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.DoubleUnaryOperator;
+import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
+
+/** The cells of a noisy histogram for a column of which only a range is known. */
+/*
+ * The range may be far too wide, and the values may have a long tail. So cells have equal widths,
+ * but shrink geometrically towards 0. Most of them then hold nothing but noise. A scan statistic
+ * finds the intervals with people, and a monotone fit of the cumulative counts smooths them.
+ *
+ * Partners repeat all this to check a definition, so no constant may change.
+ */
+final class RangeGrid implements NoisyHistograms.Grid {
+
+  private static final int MAX_STEPS = 64;
+
+  /** In steps of the grid. */
+  private static final List<Double> NEAR_ZERO =
+      List.of(0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.7, 1.5, 2.5);
+
+  /**
+   * Deviations of the noise that the first interval needs, a short one beside a known one, and any
+   * other.
+   */
+  private static final double FIRST = 3;
+
+  private static final double BESIDE = 2;
+  private static final double APART = 4.5;
+  private static final int SHORT = 3;
+
+  /** The people of a cell are spread over so many values. */
+  private static final int PLACES = 8;
+
+  /** People who are assumed on each side of those found, because the noise hides the tails. */
+  private static final long IN_TAIL = 5;
+
+  /**
+   * Cell {@code c} begins at {@code starts[c]}, and its people lie between {@code edges[c]} and the
+   * next edge.
+   */
+  private final float[] starts;
+
+  private final double[] edges;
+
+  /**
+   * @param scale turns a number of the range into the unit of the counted values; ascending
+   */
+  RangeGrid(double low, double high, DoubleUnaryOperator scale) {
+    double least = (high - low) / MAX_STEPS;
+    double power = StrictMath.pow(10, Math.floor(StrictMath.log10(least)));
+    double step =
+        DoubleStream.of(1, 2, 2.5, 5)
+            .map(digit -> digit * power)
+            .filter(width -> width >= least)
+            .findFirst()
+            .orElse(10 * power);
+    DoubleStream even =
+        IntStream.rangeClosed(0, MAX_STEPS + 1)
+            .mapToDouble(k -> (Math.floor(low / step) + k) * step);
+    DoubleStream fine =
+        NEAR_ZERO.stream().flatMapToDouble(part -> DoubleStream.of(-part * step, part * step));
+
+    TreeMap<Float, Double> cells =
+        new TreeMap<>(Map.of(Float.NEGATIVE_INFINITY, scale.applyAsDouble(low)));
+    DoubleStream.concat(even, fine)
+        .filter(edge -> edge > low && edge < high)
+        .map(scale)
+        .forEach(edge -> cells.put((float) edge + 0f, edge));
+    // Flags, zeros and limits are frequent, so each gets a cell without width.
+    DoubleStream.of(low, high, 0, 1)
+        .filter(edge -> edge >= low && edge <= high)
+        .map(scale)
+        .forEach(
+            edge -> {
+              cells.put((float) edge + 0f, edge);
+              cells.put(Math.nextUp((float) edge), edge);
+            });
+    List<Float> keys = List.copyOf(cells.keySet());
+    starts = Numbers.floats(keys.size(), keys::get);
+    edges =
+        DoubleStream.concat(
+                cells.values().stream().mapToDouble(edge -> edge),
+                DoubleStream.of(scale.applyAsDouble(high)))
+            .toArray();
+  }
+
+  @Override
+  public int length() {
+    return starts.length;
+  }
+
+  @Override
+  public int cell(float value) {
+    int found = Arrays.binarySearch(starts, value + 0f); // not -0
+    return found >= 0 ? found : -found - 2;
+  }
+
+  @Override
+  public double outside(double[] counts) {
+    return counts[0] + counts[length() - 1];
+  }
+
+  @Override
+  public SortedMap<Double, Long> values(double[] counts, double spread) {
+    SortedMap<Double, Long> values = new TreeMap<>();
+    double[] below = cumulative(counts, occupied(counts, spread));
+    long given = 0;
+    for (int cell = 0; cell < length(); cell++) {
+      for (int place = 0; place < PLACES; place++) {
+        long due = Math.round(below[cell] + (below[cell + 1] - below[cell]) * (place + 1) / PLACES);
+        if (due > given) {
+          values.merge(
+              edges[cell] + (edges[cell + 1] - edges[cell]) * (place + 0.5) / PLACES,
+              due - given,
+              Long::sum);
+          given = due;
+        }
+      }
+    }
+    double low = edges[0];
+    double high = edges[length()];
+    if (values.size() > 1) {
+      double tail = (values.lastKey() - values.firstKey()) / 2;
+      low = Math.max(low, values.firstKey() - tail);
+      high = Math.min(high, values.lastKey() + tail);
+    }
+    values.merge(low, IN_TAIL, Long::sum);
+    values.merge(high, IN_TAIL, Long::sum);
+    return values;
+  }
+
+  /** Takes the most significant interval of the remaining cells, as long as there is one. */
+  private BitSet occupied(double[] counts, double spread) {
+    BitSet found = new BitSet();
+    while (true) {
+      double best = 0;
+      int bestFrom = 0;
+      int bestTo = 0;
+      for (int from = 0; from < length(); from++) {
+        double sum = 0;
+        for (int to = from + 1; to <= length() && !found.get(to - 1); to++) {
+          sum += counts[to - 1];
+          double score = sum / Math.sqrt(to - from);
+          boolean isBeside =
+              to - from <= SHORT && (found.get(to) || (from > 0 && found.get(from - 1)));
+          if (score > best
+              && score > spread * (found.isEmpty() ? FIRST : isBeside ? BESIDE : APART)) {
+            best = score;
+            bestFrom = from;
+            bestTo = to;
+          }
+        }
+      }
+      if (best == 0) {
+        return found;
+      }
+      found.set(bestFrom, bestTo);
+    }
+  }
+
+  /**
+   * The people below each edge: the mean of the upper and the lower monotone hull of the noisy
+   * sums.
+   */
+  private double[] cumulative(double[] counts, BitSet occupied) {
+    double[] upper = new double[length() + 1];
+    double[] lower = new double[length() + 1];
+    for (int cell = 0; cell < length(); cell++) {
+      lower[cell + 1] = lower[cell] + (occupied.get(cell) ? counts[cell] : 0);
+      upper[cell + 1] = Math.max(upper[cell], lower[cell + 1]);
+    }
+    for (int cell = length() - 1; cell >= 0; cell--) {
+      lower[cell] = Math.min(lower[cell], lower[cell + 1]);
+    }
+    return IntStream.rangeClosed(0, length())
+        .mapToDouble(edge -> (upper[edge] + lower[edge]) / 2)
+        .toArray();
+  }
+}

@@ -1,0 +1,162 @@
+package io.coppice.data.table;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.MissingValues;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * All that was guessed about a table when its owner agreed. Later exports are read by it, because
+ * one more row could tip a guess, and so change far more than its own part of a sum. The owner's
+ * {@value TableOptions#FILE} still counts more. Partners store it as JSON.
+ *
+ * @param formats by the name of the file
+ * @param columns by their title
+ * @param person the title of the column that names people
+ * @param rows of the last good export
+ */
+public record AgreedSchema(
+    Map<String, FileFormat> formats,
+    Map<String, Guess> columns,
+    Optional<String> person,
+    int rows) {
+
+  /** The file in a partner's directory. */
+  public static final String FILE = "agreed-schema.json";
+
+  /**
+   * An export that loses a larger share of its rows, or of a column's numbers, to damage is bad.
+   */
+  private static final double MAX_LOST = 0.1;
+
+  /**
+   * The guesses about one column.
+   *
+   * @param options the owner's options that they depend on
+   * @param unique whether no value occurred twice
+   * @param added whether the column came after the owner's consent
+   * @param numbers cells with a number, in the last good export
+   */
+  record Guess(
+      String options,
+      ColumnRole role,
+      ExpectedSchema.Kind kind,
+      boolean numeric,
+      boolean codes,
+      boolean words,
+      boolean mostlyFilled,
+      boolean unique,
+      boolean added,
+      long numbers) {}
+
+  /**
+   * The schema that data were read by, with guesses for whatever it lacked; empty unless they are a
+   * table.
+   *
+   * @param marksAdded whether runs need a yes to read a column that it lacked
+   */
+  public static Optional<AgreedSchema> of(Dataset data, boolean marksAdded) {
+    return TableSamples.of(data).map(samples -> of(data, samples, marksAdded));
+  }
+
+  private static AgreedSchema of(Dataset data, TableSamples samples, boolean marksAdded) {
+    Table table = samples.table();
+    TableOptions options = table.options();
+    int[] people = samples.firstRows(data);
+    Map<String, Guess> before = options.agreed().map(AgreedSchema::columns).orElse(Map.of());
+    Map<String, Guess> columns = new LinkedHashMap<>(before);
+    columns.keySet().removeIf(title -> options.guess(title).isEmpty());
+    for (Column column : table.allColumns()) {
+      String title = column.title();
+      boolean isAdded =
+          before.containsKey(title) ? before.get(title).added : marksAdded && !before.isEmpty();
+      columns.put(
+          title,
+          new Guess(
+              options.about(title),
+              column.role(),
+              ExpectedSchema.kind(column, people),
+              column.original().isNumber(),
+              column.holdsCodes(),
+              column.hasWords(),
+              column.isMostlyFilled(people),
+              column.agreed().map(Guess::unique).orElse(column.different() == column.filled()),
+              isAdded && !options.mentions(title),
+              column.original().range().getCount()));
+    }
+    return new AgreedSchema(
+        table.formats(),
+        columns,
+        table.person(table.names(samples.classes())).map(Column::title),
+        table.rows());
+  }
+
+  /** The columns that came after the owner's consent. */
+  public List<String> added() {
+    return columns.keySet().stream().filter(title -> columns.get(title).added).toList();
+  }
+
+  /** The formats that a file may have: its own, or for a new name those of the other files. */
+  List<FileFormat> formatsFor(Path file) {
+    FileFormat own = formats.get(file.getFileName().toString());
+    return own == null ? formats.values().stream().distinct().toList() : List.of(own);
+  }
+
+  /** Refuses a bad export. Further rows alone never cause that, however many of them are broken. */
+  void check(Table table) {
+    List<String> broken = table.brokenRows();
+    if (isDamaged(table.rows(), broken.size(), rows)) {
+      throw misfit(
+          table.file(), "%,d rows are broken; %s".formatted(broken.size(), broken.getFirst()));
+    }
+    for (Column column : table.columns().stream().map(Column::original).toList()) {
+      if (column.different() < column.filled()
+          && NamedPeople.isLateIdentifier(column, table.options())) {
+        table
+            .notes()
+            .warnItem(
+                "late-identifier",
+                "These columns were nearly empty when you agreed, and seem to identify people: %s. Confirm that with 'together: COLUMN' in data.yaml, or write 'keep: [COLUMN]'.",
+                column.title());
+      }
+      long numbers = column.range().getCount();
+      if (column
+          .agreed()
+          .filter(
+              guess ->
+                  guess.role == ColumnRole.VALUES
+                      && guess.numeric
+                      && isDamaged(
+                          numbers,
+                          column.filled() - numbers - column.count(MissingValues::isNoNumber),
+                          guess.numbers))
+          .isPresent()) {
+        throw misfit(table.file(), "many cells of " + column.title() + " are no longer numbers");
+      }
+    }
+    table
+        .notes()
+        .warnIf(
+            !broken.isEmpty(),
+            "malformed-rows",
+            "Skipped %,d of %,d rows, because they are broken: %s.",
+            broken.size(),
+            table.rows() + broken.size(),
+            DataSpec.listed(broken));
+  }
+
+  private static boolean isDamaged(long good, long bad, long goodBefore) {
+    return bad > MAX_LOST * (good + bad) && good < (1 - MAX_LOST) * goodBefore;
+  }
+
+  static DataFormatException misfit(Path file, String why) {
+    return new DataFormatException(
+        "%s does not fit the schema that you agreed to: %s. Correct the export, or state the change in %s. For a different table, delete %s in your directory.",
+        file, why, TableOptions.FILE, FILE);
+  }
+}

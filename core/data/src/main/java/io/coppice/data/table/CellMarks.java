@@ -1,0 +1,155 @@
+package io.coppice.data.table;
+
+import io.coppice.data.Notation;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What the cells of a column say about the notation of their file. {@code 1.850} has two readings;
+ * other cells of the column may prove one of them.
+ */
+final class CellMarks {
+
+  /** A column of numbers may have some other cells. */
+  static final double NUMBERS = 0.9;
+
+  /** A cell with two readings, and its line. */
+  record Doubt(String text, long line) {}
+
+  private final Map<Notation, Long> proofs = new EnumMap<>(Notation.class);
+  private final Map<Notation, Long> decimalOrThousands = new EnumMap<>(Notation.class);
+  private long cells;
+  private long whole;
+  private long percents;
+  private boolean hasHundreds;
+  private boolean hasThousands;
+  private Doubt first;
+
+  /** What follows the numbers, such as "cm", and these numbers alone; empty without a unit. */
+  private String unit = "";
+
+  private CellMarks measured;
+
+  /**
+   * Adds a cell.
+   *
+   * @param text not empty
+   */
+  void add(String text, long line) {
+    cells++;
+    int start = text.charAt(0) == '-' ? 1 : 0;
+    int mark = -1;
+    for (int i = start; i < text.length(); i++) {
+      char c = text.charAt(i);
+      if ((c == '.' || c == ',') && mark < 0) {
+        mark = i;
+      } else if (c < '0' || c > '9') {
+        compare(text, line);
+        return;
+      }
+    }
+    if (mark < 0) {
+      whole++;
+      hasHundreds |= text.length() - start == 3;
+      hasThousands |= text.length() - start > 3;
+    } else if (text.length() - mark == 4) {
+      compare(text, line);
+    } else {
+      proofs.merge(text.charAt(mark) == '.' ? Notation.POINT : Notation.COMMA, 1L, Long::sum);
+    }
+  }
+
+  private void compare(String text, long line) {
+    percents += text.endsWith("%") ? 1 : 0;
+    float point = Notation.POINT.number(text);
+    float comma = Notation.COMMA.number(text);
+    if (Float.isNaN(point) && Float.isNaN(comma)) {
+      addMeasure(text, line);
+      return;
+    }
+    if (point == comma) {
+      whole++;
+    } else if (Float.isNaN(point) || Float.isNaN(comma)) {
+      proofs.merge(Float.isNaN(point) ? Notation.COMMA : Notation.POINT, 1L, Long::sum);
+    } else {
+      first = first == null ? new Doubt(text, line) : first;
+      boolean isPointDecimal = Math.abs(point) < Math.abs(comma);
+      decimalOrThousands.merge(isPointDecimal ? Notation.POINT : Notation.COMMA, 1L, Long::sum);
+    }
+  }
+
+  private void addMeasure(String text, long line) {
+    String own = unit(text);
+    if (measured == null && !own.isEmpty()) {
+      unit = own;
+      measured = new CellMarks();
+    }
+    if (!own.isEmpty() && own.equals(unit)) {
+      measured.add(withoutUnit(text, unit), line);
+    }
+  }
+
+  /** The words after the last digit of a cell that starts like a number. */
+  private static String unit(String text) {
+    char start = text.charAt(0);
+    int end = text.length();
+    while (end > 0 && !Character.isDigit(text.charAt(end - 1))) {
+      end--;
+    }
+    boolean isMeasure =
+        end > 0
+            && end < text.length()
+            && (Character.isDigit(start) || start == '-' || Notation.isLimit(text));
+    return isMeasure ? text.substring(end).strip() : "";
+  }
+
+  static String withoutUnit(String text, String unit) {
+    return !unit.isEmpty() && text.endsWith(unit)
+        ? text.substring(0, text.length() - unit.length()).strip()
+        : text;
+  }
+
+  /** The unit that follows the numbers of this column; empty if they have none in common. */
+  String unit() {
+    return measured != null && measured.cells >= NUMBERS * cells ? unit : "";
+  }
+
+  /** The same column without its unit. */
+  CellMarks withoutUnit() {
+    return unit().isEmpty() ? this : measured;
+  }
+
+  /** Whether most cells are numbers in this notation. */
+  boolean isNumber(Notation notation) {
+    long doubtful = decimalOrThousands.values().stream().mapToLong(Long::longValue).sum();
+    return cells > 0 && whole + doubtful + proofs.getOrDefault(notation, 0L) >= NUMBERS * cells;
+  }
+
+  /** Whether some numbers have a percent sign and others do not, so that their units may differ. */
+  boolean isMixed(Notation notation) {
+    return isNumber(notation) && percents > 0 && percents < NUMBERS * cells;
+  }
+
+  /** Cells that only this notation can read. */
+  long proofs(Notation notation) {
+    return isNumber(notation) ? proofs.getOrDefault(notation, 0L) : 0;
+  }
+
+  /**
+   * Cells whose reading follows from others: 1850 without a mark means that 1.850 has decimals, and
+   * 950 that it has thousands.
+   */
+  long hints(Notation notation) {
+    if (!isNumber(notation) || !(hasThousands || hasHundreds)) {
+      return 0;
+    }
+    Notation other = notation == Notation.POINT ? Notation.COMMA : Notation.POINT;
+    return decimalOrThousands.getOrDefault(hasThousands ? notation : other, 0L);
+  }
+
+  /** The first cell with two readings. */
+  Optional<Doubt> doubt() {
+    return isNumber(Notation.POINT) ? Optional.ofNullable(first) : Optional.empty();
+  }
+}

@@ -1,0 +1,505 @@
+package io.coppice.data.table;
+
+import io.coppice.common.random.SplitMix64;
+import io.coppice.data.MissingValues;
+import io.coppice.data.Notation;
+import io.coppice.data.Vocabulary;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.DoublePredicate;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
+
+/**
+ * The cells of a column, as numbers and as words: only the run's definition says which of the two
+ * counts. Words are numbered, because most columns repeat a few.
+ */
+final class Column {
+
+  /** The word of an empty cell. */
+  static final int EMPTY = 0;
+
+  /** With more words, a column can only be numbers. Free texts need no memory for theirs. */
+  private static final int MAX_WORDS = Character.MAX_VALUE;
+
+  /** With more different numbers, a column is no category. */
+  private static final int MAX_NUMBERS = 10_000;
+
+  /**
+   * A value that stands for missing values is this far off, compared to the range of all others.
+   */
+  private static final int FAR = 3;
+
+  /** Nines, and the limits of integers as floats have them. These need not be as far off. */
+  private static final Set<Long> USUAL_CODES =
+      Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
+
+  private static final String FURTHER_NUMBERS = "(a number)";
+
+  private static final int MIN_CODES = 3;
+  private static final int MIN_DIFFERENT = 10;
+
+  private final String title;
+  private String name;
+
+  /** The cells of the file, if a mapping has changed them. */
+  private Column original = this;
+
+  private boolean keepsWords;
+  private float[] numbers = new float[1024];
+  private int[] words = new int[1024];
+
+  private final List<String> dictionary = new ArrayList<>(List.of(""));
+  private Map<String, Integer> ids = new HashMap<>(Map.of("", EMPTY));
+  private int size;
+  private int missing;
+  private int limits;
+  private boolean hasCodes;
+  private final DoubleSummaryStatistics range = new DoubleSummaryStatistics();
+  private boolean areWhole = true;
+  private boolean ascends = true;
+
+  /** Null until somebody asks, because it depends on all cells. */
+  private ColumnRole role;
+
+  private Boolean holdsCodes;
+
+  private Optional<ColumnSchema> declared = Optional.empty();
+  private Optional<AgreedSchema.Guess> agreed = Optional.empty();
+  private MissingValues missingValues = MissingValues.with(List.of());
+  private boolean isKept;
+
+  /** Null until somebody asks, too. */
+  private Set<Float> codes;
+
+  /**
+   * @param keepsWords whether to know any number of words, because they may name files or people
+   */
+  Column(String name, boolean keepsWords) {
+    this.title = name;
+    this.name = name;
+    this.keepsWords = keepsWords;
+  }
+
+  /** Takes what the owner has stated or agreed to. Call it before the first cell. */
+  void follow(TableOptions options) {
+    declared = options.schema().column(title);
+    agreed = options.guess(title);
+    missingValues = options.missingValues(title);
+    isKept = options.keep().contains(title);
+    if (agreed.isPresent()) {
+      role = agreed.get().role();
+      holdsCodes = agreed.get().codes();
+      keepsWords |= role != ColumnRole.VALUES || agreed.get().kind() != ExpectedSchema.Kind.NUMBERS;
+      if (!agreed.get().words()) {
+        forgetWords();
+      }
+    } else if (options.groupsBy(title)) {
+      role = ColumnRole.TOGETHER;
+    } else if (isKept) {
+      role = ColumnRole.VALUES;
+    } else if (declared.isPresent()) {
+      // A schema may be from somebody else, so only 'keep' opens a column such as "patient".
+      ColumnRole stated = declared.get().kind().role;
+      role = ColumnRole.isPerson(title) && stated != ColumnRole.PEOPLE ? null : stated;
+    }
+    keepsWords |=
+        declared
+            .filter(own -> own.kind() == ColumnSchema.Kind.CATEGORY || own.kind().role.isName())
+            .isPresent();
+  }
+
+  Optional<ColumnSchema> declared() {
+    return declared;
+  }
+
+  Optional<AgreedSchema.Guess> agreed() {
+    return agreed;
+  }
+
+  MissingValues missingValues() {
+    return missingValues;
+  }
+
+  boolean isDeclared(ColumnSchema.Kind kind) {
+    return declared.isPresent() && declared.get().kind() == kind;
+  }
+
+  /** Whether it is a category, however many values it has, and even if they look like numbers. */
+  boolean holdsCodes() {
+    if (holdsCodes == null) {
+      holdsCodes =
+          isDeclared(ColumnSchema.Kind.CATEGORY)
+              || (declared.isEmpty()
+                  && hasWords()
+                  && (Codes.areIn(this)
+                      || (isKept && !looksNumeric() && different() > TableReview.MAX_VALUES)));
+    }
+    return holdsCodes;
+  }
+
+  /**
+   * Clips numbers to the declared range, and empties cells with other than the declared values.
+   * Returns how many changed.
+   */
+  int restrict(UnaryOperator<String> translation) {
+    ColumnSchema schema = declared.orElseThrow();
+    Vocabulary listed = new Vocabulary(schema.values().stream().map(translation).toList());
+    int changed = 0;
+    for (int row = 0; row < size; row++) {
+      if (!schema.values().isEmpty() && word(row) != EMPTY && !listed.contains(text(row))) {
+        keepOriginal();
+        words[row] = EMPTY;
+        numbers[row] = Float.NaN;
+        missing++;
+        changed++;
+      } else if (Math.abs(schema.clip(numbers[row]) - numbers[row]) > 0) {
+        keepOriginal();
+        numbers[row] = schema.clip(numbers[row]);
+        changed++;
+      }
+    }
+    return changed;
+  }
+
+  /** The column's name in a run's definition. */
+  String name() {
+    return name;
+  }
+
+  /** What the file calls it. */
+  String title() {
+    return title;
+  }
+
+  void rename(String mapped) {
+    name = mapped;
+  }
+
+  /** The same column before its words were mapped. */
+  Column original() {
+    return original;
+  }
+
+  /** A copy with other words, and the same role. */
+  Column translated(UnaryOperator<String> mapping) {
+    Column copy = new Column(title, true);
+    List<String> mapped = dictionary.stream().map(mapping).toList();
+    for (int row = 0; row < size; row++) {
+      String word = mapped.get(word(row));
+      copy.add(word, word.equals(text(row)) ? numbers[row] : Notation.POINT.number(word));
+    }
+    copy.name = name;
+    copy.declared = declared;
+    copy.agreed = agreed;
+    copy.missingValues = missingValues;
+    copy.role = role();
+    copy.original = this;
+    return copy;
+  }
+
+  int size() {
+    return size;
+  }
+
+  /**
+   * Adds a cell.
+   *
+   * @param text without blanks around it; empty for a missing value
+   * @param number NaN if the text is none
+   */
+  void add(String text, float number) {
+    if (size == numbers.length) {
+      numbers = Arrays.copyOf(numbers, size * 2);
+      words = hasWords() ? Arrays.copyOf(words, size * 2) : words;
+    }
+    numbers[size] = number;
+    if (hasWords()) {
+      Integer id = ids.get(text);
+      if (id == null) {
+        id = newWord(text, number);
+      }
+      if (hasWords()) {
+        words[size] = id;
+      }
+    }
+    if (!Float.isNaN(number)) {
+      ascends &= number > range.getMax();
+      areWhole &= number == Math.rint(number);
+      range.accept(number);
+      limits += Notation.isLimit(text) ? 1 : 0;
+    }
+    missing += text.isEmpty() ? 1 : 0;
+    hasCodes |= isCode(text);
+    size++;
+  }
+
+  private int newWord(String text, float number) {
+    String word = plain(text, number);
+    int id = ids.getOrDefault(word, dictionary.size());
+    int most = Float.isNaN(number) ? MAX_WORDS : MAX_NUMBERS;
+    keepsWords = keepsWords || (id >= most && ColumnRole.mayTellTime(name, dictionary.get(1)));
+    if (id == dictionary.size() && id >= most && !keepsWords) {
+      if (agreed.isEmpty()) {
+        forgetWords();
+        return EMPTY;
+      }
+      // One more number must not take the words of all other rows, so further ones share a word.
+      if (!Float.isNaN(number)) {
+        return newWord(FURTHER_NUMBERS, Float.NaN);
+      }
+    }
+    if (id == dictionary.size()) {
+      dictionary.add(word);
+      ids.put(word, id);
+    }
+    ids.put(text, id);
+    return id;
+  }
+
+  /**
+   * The cells of the file tell people apart, so no edit of the schema may turn a person into a new
+   * one.
+   */
+  private void keepOriginal() {
+    if (original == this) {
+      original = new Column(title, true);
+      if (!hasWords()) {
+        original.forgetWords();
+      }
+      for (int row = 0; row < size; row++) {
+        original.add(
+            hasWords() ? text(row) : Float.isNaN(numbers[row]) ? "" : FURTHER_NUMBERS,
+            numbers[row]);
+      }
+      original.declared = declared;
+      original.agreed = agreed;
+      original.role = role;
+    }
+  }
+
+  private void forgetWords() {
+    ids = Map.of();
+    words = new int[0];
+    dictionary.clear();
+  }
+
+  /** Some tools write whole numbers as 3.0. */
+  static String plain(String text, float number) {
+    if (number == Math.rint(number) && text.matches("-?[0-9]+[.,]0+")) {
+      String whole = text.replaceFirst("[.,]0+$", "");
+      return Float.parseFloat(whole) == number ? whole : text;
+    }
+    return text;
+  }
+
+  /** Whole numbers with a zero in front are names, such as postal codes. */
+  private static boolean isCode(String text) {
+    return text.length() > 1
+        && text.charAt(0) == '0'
+        && text.chars().allMatch(c -> c >= '0' && c <= '9');
+  }
+
+  /** Takes the cells of these rows, in this order. Each row must occur once. */
+  void reorder(int[] rows) {
+    if (original != this) {
+      original.reorder(rows);
+    }
+    float[] before = numbers.clone();
+    for (int i = 0; i < rows.length; i++) {
+      numbers[i] = before[rows[i]];
+    }
+    words = hasWords() ? Arrays.stream(rows).map(this::word).toArray() : words;
+  }
+
+  /** The number in a cell; NaN if there is none. */
+  float number(int row) {
+    return numbers[row];
+  }
+
+  /** The numbers in some rows, without missing values. */
+  double[] numbers(int[] rows) {
+    return Arrays.stream(rows).mapToDouble(this::number).filter(x -> !Double.isNaN(x)).toArray();
+  }
+
+  /** Whether a cell has a word that means neither a number nor a missing value. */
+  boolean isText(int row) {
+    return Float.isNaN(numbers[row])
+        && hasWords()
+        && word(row) != EMPTY
+        && !MissingValues.isNoNumber(text(row));
+  }
+
+  /** Whether most of these rows have a value. Otherwise a single cell may have decided the role. */
+  boolean isMostlyFilled(int[] rows) {
+    if (agreed.isPresent()) {
+      return agreed.get().mostlyFilled();
+    }
+    return !hasWords()
+        || 2 * Arrays.stream(rows).filter(row -> word(row) != EMPTY).count() > rows.length;
+  }
+
+  /** Number of cells without a value. */
+  int missing() {
+    return missing;
+  }
+
+  /** Whether there are few enough words to know them. */
+  boolean hasWords() {
+    return !dictionary.isEmpty();
+  }
+
+  /** The word of a cell, as an index into {@link #dictionary}. */
+  int word(int row) {
+    return words[row];
+  }
+
+  /** A cell as text; empty for a missing value. */
+  String text(int row) {
+    return dictionary.get(word(row));
+  }
+
+  /** Equal for equal cells, however a file writes their number. */
+  long hash(int row) {
+    boolean isWord = Float.isNaN(numbers[row]) && hasWords();
+    return isWord ? SplitMix64.seed(text(row)) : Float.floatToIntBits(numbers[row] + 0f);
+  }
+
+  /** All words; the first is that of empty cells. */
+  List<String> dictionary() {
+    return dictionary;
+  }
+
+  /** Cells such as {@code <2.0}. */
+  int limits() {
+    return limits;
+  }
+
+  /** Cells with a value. */
+  int filled() {
+    return size - missing;
+  }
+
+  /** Number of different values. If there are too many to know, all count as different. */
+  int different() {
+    return hasWords() ? dictionary.size() - 1 : filled();
+  }
+
+  /** Count, minimum and maximum of the numbers. */
+  DoubleSummaryStatistics range() {
+    return range;
+  }
+
+  /** Whether no number has a fraction. */
+  boolean areWhole() {
+    return areWhole;
+  }
+
+  /** Whether the numbers are those of all rows in any order, or of some rows in their order. */
+  boolean countsRows() {
+    return ascends || (different() == filled() && range.getMax() - range.getMin() + 1 == filled());
+  }
+
+  /**
+   * Whether nearly all cells are numbers, and none is a name such as a postal code. Limits alone
+   * are words: {@code <50} and {@code >50} differ.
+   */
+  boolean isNumber() {
+    return isDeclared(ColumnSchema.Kind.NUMBER)
+        || (original == this && agreed.isPresent() && agreed.get().numeric())
+        || (looksNumeric() && !holdsCodes());
+  }
+
+  /** Whether it has enough different numbers to name people. */
+  boolean hasManyNumbers() {
+    return isNumber() && different() >= ColumnRole.MANY;
+  }
+
+  private boolean looksNumeric() {
+    int none = range.getCount() == filled() ? 0 : count(MissingValues::isNoNumber);
+    return range.getCount() > limits
+        && range.getCount() >= CellMarks.NUMBERS * (filled() - none)
+        && !hasCodes;
+  }
+
+  /** How often each word occurs, without missing values. Empty if there are too many words. */
+  Map<String, Integer> counts() {
+    int[] counts = new int[dictionary.size()];
+    Arrays.stream(words).limit(size).forEach(word -> counts[word]++);
+    return IntStream.range(1, counts.length)
+        .boxed()
+        .collect(Collectors.toMap(dictionary::get, word -> counts[word]));
+  }
+
+  /** How many cells have a word of some kind. */
+  int count(Predicate<String> kind) {
+    Map<String, Integer> counts = counts();
+    return counts.keySet().stream().filter(kind).mapToInt(counts::get).sum();
+  }
+
+  /** The numbers that seem to stand for missing values, such as -9999. */
+  Set<Float> missingValueCodes() {
+    if (codes == null) {
+      codes = new TreeSet<>();
+      DoubleSummaryStatistics usual = numbersExcept(Column::isUsualCode);
+      DoubleStream nines = numbers().filter(Column::isUsualCode).distinct();
+      nines
+          .filter(code -> usual.getMax() > usual.getMin() && isFar(code, usual, 1))
+          .forEach(this::addCode);
+      // Other far values are real, such as the 1 of a flag, or the 0 of a machine that is off.
+      DoubleStream.of(range.getMin(), range.getMax())
+          .filter(end -> end < 0 || String.valueOf((long) end).matches("(66|77|88|9[6-9])\\d*|255"))
+          .filter(
+              end -> different() >= MIN_DIFFERENT && isFar(end, numbersExcept(x -> x == end), FAR))
+          .forEach(this::addCode);
+    }
+    return codes;
+  }
+
+  private void addCode(double code) {
+    if (numbers().filter(x -> x == code).count() >= MIN_CODES) {
+      codes.add((float) code);
+    }
+  }
+
+  private DoubleStream numbers() {
+    return IntStream.range(0, size).mapToDouble(this::number).filter(x -> !Double.isNaN(x));
+  }
+
+  private DoubleSummaryStatistics numbersExcept(DoublePredicate isLeftOut) {
+    return numbers().filter(isLeftOut.negate()).summaryStatistics();
+  }
+
+  private static boolean isUsualCode(double number) {
+    return Math.abs(number) >= 99 && USUAL_CODES.contains((long) Math.abs(number));
+  }
+
+  private static boolean isFar(double value, DoubleSummaryStatistics others, int ranges) {
+    double distance = Math.max(others.getMin() - value, value - others.getMax());
+    return distance > ranges * (others.getMax() - others.getMin());
+  }
+
+  ColumnRole role() {
+    if (role == null) {
+      ColumnRole guess = ColumnRole.of(this);
+      role =
+          guess == ColumnRole.VALUES && declared.isPresent() ? declared.get().kind().role : guess;
+    }
+    return role;
+  }
+
+  /** Overrides the guess. */
+  void setRole(ColumnRole given) {
+    role = given;
+  }
+}

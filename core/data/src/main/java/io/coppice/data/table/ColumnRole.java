@@ -1,0 +1,329 @@
+package io.coppice.data.table;
+
+import io.coppice.data.RareValueSuppression;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/**
+ * What a column is for, guessed from its title and its cells. Only {@link #VALUES} are features.
+ */
+enum ColumnRole {
+  VALUES(""),
+  /** The user has named it. */
+  TOGETHER("groups rows"),
+  PEOPLE("identifies people"),
+  THINGS("looks like an identifier"),
+  ROWS("numbers the rows"),
+  PARTS("marks training and test rows"),
+  DATES("holds dates or times"),
+  UNUSED("is unused in the schema");
+
+  /** With this many distinct names, a column identifies people, however many rows each has. */
+  static final int MANY = 50;
+
+  /** Up to this many codes, such as A1 to A10, are a category. */
+  private static final int FEW = 10;
+
+  /** Seconds from 1970 to 2001. Times since then are below twice as many. */
+  private static final double SECONDS = 1e9;
+
+  /** No measurement has so many digits, but phones and accounts do. */
+  private static final double LONG = 1e12;
+
+  /** A noun alone, or with a word such as "id". So "days in hospital" is no name. */
+  private static final String NOUN =
+      "%1$s|(.* )?(%1$s) ?(id|nr|no|nbr|num|number|nummer|code|key|name)|id (%1$s)";
+
+  private static final String PERSON =
+      NOUN.formatted(
+          "pat|patient(en)?|pa[cz]iente|u?subj|subject|proband|person|participant|respondent"
+              + "|user|customer|kunden?|member|student|employee|donor|speaker|writer|player"
+              + "|(full )?name|e ?mail|pseudonym|mrn|ssn|[pu]id");
+
+  private static final String THING =
+      NOUN.formatted(
+          "site|hospital|clinic|klinik|cent(er|re)|client|doctor|physician|household|account"
+              + "|mas?chine|device|serial|animal|recording|address|phone"
+              + "|(first|last|sur|given|family|vor|nach) ?name|pr[eé]nom"
+              + "|dob|date of birth|birth ?da(te|y)|geburtsdatum");
+
+  private static final String PLACE =
+      NOUN.formatted(
+          "(study |trial )?(site|cent(er|re))|hospital|clinic|klinik|ward|station|department|lab"
+              + "|institution|facility|plant|factory|fleet|school|branch|store|bank|standort"
+              + "|city|town|county|district|region|state|country");
+  private static final String ID = "(.* )?(ids?|uuid|guid|identifi(er|ant))|id .*";
+
+  private static final String SERIES =
+      NOUN.formatted("unit|engine|sensor|asset|vehicle|station|series|session");
+
+  /** Titles that mark an identifier only if the column has many distinct values. */
+  private static final String NUMBERED = ".+ (nr|no|nbr|number|key)|case|record|unit|batch|lot";
+
+  /** Titles that mark an identifier only if the column differs in every row. */
+  private static final String UNIQUE = "(.* )?(nr|no|num|number|index|idx|key|row|code)|.*id";
+
+  /** Titles that mark a categorical column, even if it has many values. */
+  private static final String KIND =
+      "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r"
+          + "|material|soil|species|breed|variety)";
+
+  /** These describe a row, so many different values do not make them names. */
+  private static final String DESCRIPTION =
+      "(.* )?(medications?|medicines?|meds?|drugs?|medikament|treatment|therapy|procedure|surgery"
+          + "|diagnos[ei]s|disease|condition|symptoms?|allerg(y|ies)|complaint|reason|product"
+          + "|comments?|notes?|remarks?|description)( (name|code|text|\\d+))*";
+
+  private static final String CLASS =
+      "(.* )?(labels?|class(es)?|klasse|code|species|letter|character|cluster|group|topic|fault)"
+          + "( (nr|no|number|index|idx))?";
+
+  private static final String TIME =
+      "(t|ts|zeit|(date|unix|elapsed)? ?time( ?(stamp|step))?|step|cycle|frame|seconds)"
+          + "( (in )?([mnu]?s|sec|seconds|min|h|cycles|utc))?";
+  private static final String BIRTH = ".*(birth|born|geb(urt|oren)|naissance|\\bdob\\b).*";
+
+  private static final String SURVIVAL =
+      "(.* )?(surv(ival)?( ?time)?|follow ?up|lenfol|tte|überleben\\S*"
+          + "|(fu|os|[dpre]fs|dss|event) ?(time|days|months|years)"
+          + "|(time|days|months|years) (to|until) (event|death|failure|relapse|recurrence))( .*)?";
+  private static final String DURATION = "((time|duration|days?|weeks?|months|years) ?)+";
+  private static final String EVENT =
+      "((vital|os|[dpre]fs|survival) )?status|(.* )?(event|fu?stat|"
+          + "death|dead|died|deceased|cens(or(ed)?)?|relapse|recurrence)( .*)?";
+
+  private static final String INDEX = "index|index level \\d+|level 0|unnamed 0.*|row ?(id|names)";
+  private static final String SPLIT = "(data )?split|(k|cv)? ?fold|is (train|test|valid)";
+  private static final String PART =
+      "(?i)((public|private|internal|external).?)?"
+          + "((train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out)([-_ ]?(set|data))?";
+  private static final String FLAG = "(?i)[01yn]|yes|no|true|false";
+
+  /** P001, a hash, an address for mail, or Ann Lee. */
+  private static final Pattern NAME =
+      Pattern.compile(
+          "\\p{L}[\\p{L}_ #-]*\\d+|0\\d+|[0-9a-f-]{16,}|[^@]+@.+|\\p{Lu}[\\p{L}.]+,? \\p{Lu}\\S+");
+
+  /** M01 is a name even among few: its zero leaves room for more. */
+  private static final String COUNTED = "\\p{L}+[-_ ]?0\\d+";
+
+  private static final String DATE =
+      "(\\d{4}[-/.]\\d{1,2}([-/.]\\d{1,2})?|\\d{1,2}[-/.]\\d{1,2}[-/.]\\d{2,4}"
+          + "|\\d{1,2}[- ]\\p{L}{3,9}\\.?[- ]\\d{2,4}|\\p{L}{3,9}\\.? \\d{1,2},? \\d{4})"
+          + "([T ,].*)?|\\d{1,2}:\\d{2}(:\\d{2}.*)?( ?[aApP][mM])?"
+          + "|(19|20)\\d\\d(0[1-9]|1[0-2])(0[1-9]|[12]\\d|3[01])";
+
+  /** Why such a column is left out. */
+  final String reason;
+
+  ColumnRole(String reason) {
+    this.reason = reason;
+  }
+
+  boolean isName() {
+    return this == TOGETHER || this == PEOPLE || this == THINGS;
+  }
+
+  /** Whether a column with this title must know all its values, however many there are. */
+  static boolean mayName(String column) {
+    return isLikelyName(column) || title(column).matches(UNIQUE);
+  }
+
+  /** Whether the title alone suggests an identifier. That of "uric acid" does not. */
+  static boolean isLikelyName(String column) {
+    return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED));
+  }
+
+  /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */
+  static boolean surelyNamesPeople(Column column) {
+    return title(column.title()).matches(String.join("|", PERSON, ID, NUMBERED))
+        && column.different() >= MANY;
+  }
+
+  /** Whether the title of a label says that its numbers are names. */
+  static boolean namesClasses(Column label) {
+    return title(label.title()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
+  }
+
+  /** Whether a column names a few places, each with many people. Many sites may be homes. */
+  static boolean namesPlaces(Column column) {
+    return column.role() == THINGS
+        && column.different() < MANY
+        && title(column.title()).matches(PLACE);
+  }
+
+  /** Whether those places hold the rows, as hospitals do. A region may well be a feature. */
+  static boolean namesSites(Column column) {
+    return namesPlaces(column) && title(column.title()).matches(THING);
+  }
+
+  /** Whether a column may say when its rows were recorded. */
+  static boolean tellsTime(Column column) {
+    String title = title(column.title());
+    boolean hasDates =
+        column.role() == DATES
+            || (column.role() == VALUES && !column.isNumber() && has(column, DATE));
+    return column.hasWords()
+        && !title.matches(BIRTH)
+        && (hasDates || (title.matches(TIME) && column.isNumber()));
+  }
+
+  /** Whether a column of numbers counts from a fixed day. */
+  static boolean isTimestamp(Column column) {
+    return column.range().getMin() >= SECONDS || title(column.title()).matches("time ?stamp.*");
+  }
+
+  /** Whether a title names the person or machine of a time series. Ids of events do not. */
+  static boolean namesSeries(String column) {
+    String title = title(column);
+    return title.matches(PERSON + "|" + SERIES) || (title.matches(THING) && !title.matches(PLACE));
+  }
+
+  static boolean isPerson(String column) {
+    return title(column).matches(PERSON);
+  }
+
+  /**
+   * Whether a title such as "cow_id" or "case no" may name people, unlike known places, things and
+   * codes.
+   */
+  static boolean isKey(String column) {
+    String title = title(column);
+    return title.matches(ID + "|.+ (nr|no|nbr|number|key)")
+        && !title.matches(String.join("|", PLACE, THING, SERIES, NOUN.formatted("batch|lot")))
+        && !Codes.areNamedBy(title);
+  }
+
+  /** Whether a cell says yes or no in letters. */
+  static boolean isAnswer(String cell) {
+    return cell.matches(FLAG) && Character.isLetter(cell.charAt(0));
+  }
+
+  static boolean isId(String column) {
+    return title(column).matches(ID);
+  }
+
+  /** Whether a field with this title and value says when its record was made. */
+  static boolean isClock(String column, String cell) {
+    return mayTellTime(column, cell) && !title(column).matches(BIRTH);
+  }
+
+  /** Whether a column with this title and cell must know all its values, to order the rows. */
+  static boolean mayTellTime(String column, String cell) {
+    return title(column).matches(TIME) || isDate(cell) || cell.matches("1\\d{9}(\\d{3})?");
+  }
+
+  /** Whether a column seems to hold the time until an event, which one of the others may tell. */
+  static boolean isSurvivalTime(Column column, List<Column> others) {
+    String title = title(column.title());
+    boolean fits =
+        title.matches(SURVIVAL)
+            || (title.matches(DURATION) && others.stream().anyMatch(ColumnRole::isEvent));
+    return fits
+        && column.role() == VALUES
+        && column.isNumber()
+        && column.different() > FEW
+        && !column.countsRows();
+  }
+
+  /** Whether a column seems to say if an event was seen before the observation ended. */
+  static boolean isEvent(Column column) {
+    return column.different() <= 3 && title(column.title()).matches(EVENT);
+  }
+
+  /** Whether a column says who or where somebody is. Few people want to predict that. */
+  static boolean isBackground(Column column) {
+    return column.role().isName()
+        || title(column.title())
+            .matches("sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
+  }
+
+  static boolean isDate(String cell) {
+    return cell.matches(DATE);
+  }
+
+  /** "PatientID" and "patient_id" both become "patient id". */
+  static String title(String column) {
+    String words = column.replaceAll("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+", " ");
+    return words.strip().toLowerCase(Locale.ROOT);
+  }
+
+  static ColumnRole of(Column column) {
+    String title = title(column.title());
+    boolean isNumber = column.isNumber();
+    // Trials number their patients by site: 12.07 is the seventh of site 12.
+    boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
+    // One odd name must not turn all others into measurements.
+    boolean areWhole = column.areWhole() || (mayName(column.title()) && has(column, "\\d+"));
+    if (column.filled() == 0
+        || (column.declared().isEmpty() && column.holdsCodes())
+        || (isNumber && !areWhole && !arePeople)) {
+      return VALUES;
+    }
+    if (title.matches(SPLIT) || has(column, PART)) {
+      return PARTS;
+    }
+    if (isNumber && title.matches(INDEX)) {
+      return ROWS;
+    }
+    if (title.matches(String.join("|", PERSON, THING, ID)) && !isFlag(column)) {
+      return title.matches(PERSON) ? PEOPLE : THINGS;
+    }
+    if (has(column, DATE)) {
+      return DATES;
+    }
+    return isNumber ? ofNumbers(column, title) : ofWords(column, title);
+  }
+
+  private static ColumnRole ofNumbers(Column column, String title) {
+    if (column.filled() < RareValueSuppression.MIN_COUNTED) {
+      return VALUES;
+    }
+    double least = column.range().getMin();
+    double time = least < LONG ? SECONDS : 1000 * SECONDS;
+    if (least >= time && column.range().getMax() < 2 * time) {
+      return DATES;
+    }
+    boolean isUnique = title.matches(UNIQUE) && isUniqueButForOne(column);
+    boolean isNumbered =
+        title.matches(NUMBERED) && (column.different() >= MANY || isSpread(column));
+    boolean isName = least >= LONG || isUnique || isNumbered;
+    return column.countsRows() ? ROWS : isName ? THINGS : VALUES;
+  }
+
+  /** One "pending" among yes and no must not make three people of a column "donor". */
+  private static boolean isFlag(Column column) {
+    return column.different() <= FEW
+        && (column.count(word -> word.matches(FLAG)) >= CellMarks.NUMBERS * column.filled()
+            || column.count(word -> word.matches(FLAG) && word.length() > 1) > 0);
+  }
+
+  /** One person may have many rows. */
+  private static boolean isUniqueButForOne(Column column) {
+    return column.different() >= RareValueSuppression.MIN_COUNTED
+        && column.counts().values().stream().filter(rows -> rows > 1).count() <= 1;
+  }
+
+  private static ColumnRole ofWords(Column column, String title) {
+    boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
+    boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
+    boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
+    boolean describes = DateParts.isOne(column) || title.matches(KIND + "( name)?|" + DESCRIPTION);
+    return (areMany || has(column, COUNTED)) && !describes ? THINGS : VALUES;
+  }
+
+  /** Whether most rows have a value of at most a twentieth of the rows. Few categories do. */
+  private static boolean isSpread(Column column) {
+    Map<String, Integer> counts = column.counts();
+    return 2 * column.count(word -> 20L * counts.get(word) > column.filled()) < column.filled();
+  }
+
+  /** Whether nearly all of the first thousand words have a form. */
+  private static boolean has(Column column, String form) {
+    List<String> words = column.dictionary().stream().skip(1).limit(1000).toList();
+    long found = words.stream().filter(Pattern.compile(form).asMatchPredicate()).count();
+    return found > 0 && found >= CellMarks.NUMBERS * words.size();
+  }
+}

@@ -1,0 +1,96 @@
+package io.coppice.data.table;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.data.Feature;
+import io.coppice.data.MissingValues;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * What a {@link TableSchema} states about one column.
+ *
+ * @param range the lowest and the highest number, in the column's unit; empty if it is unknown
+ * @param values the categories; empty if they are unknown
+ * @param gaps cells that mean a missing value in this column
+ */
+record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<String> gaps) {
+
+  enum Kind {
+    NUMBER(ColumnRole.VALUES),
+    CATEGORY(ColumnRole.VALUES),
+    PERSON(ColumnRole.PEOPLE),
+    IDENTIFIER(ColumnRole.THINGS),
+    DATE(ColumnRole.DATES),
+    UNUSED(ColumnRole.UNUSED);
+
+    final ColumnRole role;
+
+    Kind(ColumnRole role) {
+      this.role = role;
+    }
+
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+
+    static Kind named(String word) {
+      return Stream.of(values())
+          .filter(kind -> kind.toString().equals(word))
+          .findFirst()
+          .orElseThrow(
+              () ->
+                  new IllegalArgumentException(
+                      "its kind must be one of " + Arrays.toString(values()) + "."));
+    }
+  }
+
+  ColumnSchema {
+    checkArgument(range.isEmpty() || kind == Kind.NUMBER, "only a number has a range.");
+    checkArgument(values.isEmpty() || kind == Kind.CATEGORY, "only a category has values.");
+    checkArgument(
+        range.isEmpty()
+            || (range.size() == 2
+                && range.getFirst() < range.getLast()
+                && range.stream().allMatch(Double::isFinite)),
+        "its range must be two ascending numbers, such as [0, 120].");
+    checkArgument(Set.copyOf(values).size() == values.size(), "it lists a value twice.");
+    // A guessed schema lists a code as a value, and its owner then only adds the gap.
+    values = values.stream().filter(Predicate.not(MissingValues.with(gaps)::contain)).toList();
+  }
+
+  /** Whether it has a range or values, so that a run needs no rows to encode it. */
+  boolean isComplete() {
+    return !range.isEmpty() || !values.isEmpty();
+  }
+
+  /** NaN stays. */
+  float clip(float number) {
+    return range.isEmpty()
+        ? number
+        : Math.clamp(number, range.getFirst().floatValue(), range.getLast().floatValue());
+  }
+
+  /** The values without codes for gaps, in the words of the coalition. */
+  Stream<String> categories(String title, TableOptions options) {
+    return values.stream()
+        .filter(Predicate.not(options.missingValues(title)::contain))
+        .map(options.mapping().translation(options.mapping().name(title)))
+        .distinct();
+  }
+
+  /** The feature of a complete column, with the names of the coalition. */
+  Feature feature(String title, TableOptions options) {
+    String name = options.mapping().name(title);
+    return kind == Kind.NUMBER
+        ? Feature.Number.ofRange(name, range.getFirst(), range.getLast())
+            .withGaps(options.missingValues(title).codes())
+        : new Feature.Category(
+            name, categories(title, options).toList(), options.missingValues(title).listed(), true);
+  }
+}

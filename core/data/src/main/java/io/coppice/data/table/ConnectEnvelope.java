@@ -1,0 +1,50 @@
+package io.coppice.data.table;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.DecimalNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.util.Base64;
+
+/** Kafka Connect wraps each JSON record in {@code {"schema": ..., "payload": ...}} by default. */
+final class ConnectEnvelope {
+
+  private ConnectEnvelope() {}
+
+  /** The record in an envelope, with readable dates and decimals. Other JSON stays as it is. */
+  static JsonNode unwrap(JsonNode json) {
+    return json.size() == 2 && json.has("schema") && json.has("payload")
+        ? decoded(json.get("schema"), json.get("payload"))
+        : json;
+  }
+
+  private static JsonNode decoded(JsonNode schema, JsonNode value) {
+    if (value instanceof ObjectNode struct) {
+      for (JsonNode field : schema.path("fields")) {
+        String name = field.path("field").asText();
+        struct.set(name, decoded(field, struct.get(name)));
+      }
+    }
+    if (value == null || value.isNull()) {
+      return value;
+    }
+    return switch (schema.path("name").asText()) {
+      case "org.apache.kafka.connect.data.Decimal" ->
+          value.isNumber()
+              ? value
+              : new DecimalNode(
+                  new BigDecimal(
+                      new BigInteger(Base64.getDecoder().decode(value.asText())),
+                      schema.path("parameters").path("scale").asInt()));
+      case "org.apache.kafka.connect.data.Date", "io.debezium.time.Date" ->
+          new TextNode(LocalDate.ofEpochDay(value.asLong()).toString());
+      case "org.apache.kafka.connect.data.Timestamp", "io.debezium.time.Timestamp" ->
+          new TextNode(Instant.ofEpochMilli(value.asLong()).toString());
+      default -> value;
+    };
+  }
+}

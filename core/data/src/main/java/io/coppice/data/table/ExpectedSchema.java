@@ -1,0 +1,347 @@
+package io.coppice.data.table;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.Labels;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.Vocabulary;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * How an owner expects its data to be read: the label, its main classes, and the kind of each
+ * column.
+ */
+/*
+ *  An operator can find out whether a definition matches. So a schema has no count, no scaling
+ *  and no rare word, and the operator cannot move any of its thresholds.
+ */
+public final class ExpectedSchema {
+
+  /** With more different numbers, a column holds measurements. */
+  private static final int FEW = 20;
+
+  enum Kind {
+    NUMBERS("numbers"),
+    WORDS("categories"),
+    /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
+    CODES("either kind"),
+    UNREAD("not read"),
+    /** Declared in data.yaml. */
+    MISSING("missing");
+
+    final String text;
+
+    Kind(String text) {
+      this.text = text;
+    }
+  }
+
+  private final Dataset data;
+
+  /** One for each person, so that a person with many rows changes no kind. */
+  private final int[] firstRows;
+
+  private final Optional<Table> table;
+
+  /** Empty if no title tells it. */
+  private final Optional<Column> label;
+
+  private final Map<Column, Kind> kinds = new LinkedHashMap<>();
+
+  /** The values that no list of classes may lack, by column. */
+  private final Map<Column, List<String>> words = new HashMap<>();
+
+  /** The same for the label of images and arrays. */
+  private final List<String> classes;
+
+  /**
+   * @param data as they were read
+   */
+  public ExpectedSchema(Dataset data) {
+    this.data = data;
+    this.firstRows = TableSamples.of(data).map(rows -> rows.firstRows(data)).orElse(new int[0]);
+    this.table = TableSamples.of(data).map(TableSamples::table);
+    this.label = table.flatMap(own -> ClassColumn.byTitle(own, Optional.empty()));
+    long[] sources = data.sources();
+    this.classes = table.isPresent() ? List.of() : frequent(data::className, sources);
+    for (Column column : table.map(Table::columns).orElse(List.of())) {
+      TableSamples rows = TableSamples.of(data).orElseThrow();
+      boolean isUnread =
+          column.role() != ColumnRole.VALUES
+              && !isLabel(column)
+              && (column.declared().isPresent() || column.isMostlyFilled(firstRows));
+      Kind kind =
+          !rows.table().isInFile(column)
+              ? Kind.MISSING
+              : isUnread ? Kind.UNREAD : kind(column, firstRows);
+      kinds.put(column, kind);
+      IntUnaryOperator row = i -> rows.lastRow(data.position(i));
+      if (isLabel(column)) {
+        words.put(
+            column,
+            frequent(
+                i -> ClassColumn.name(rows.table(), column, row.applyAsInt(i), false), sources));
+      } else if (column.hasWords()
+          && (kind == Kind.WORDS || (kind == Kind.CODES && label.isEmpty()))) {
+        words.put(column, frequent(i -> column.text(row.applyAsInt(i)), sources));
+      }
+    }
+  }
+
+  private boolean isLabel(Column column) {
+    return label.equals(Optional.of(column));
+  }
+
+  static Kind kind(Column column, int[] rows) {
+    if (column.agreed().isPresent()) {
+      return column.agreed().get().kind();
+    }
+    if (column.isDeclared(ColumnSchema.Kind.NUMBER)
+        || column.isDeclared(ColumnSchema.Kind.CATEGORY)) {
+      return column.isNumber() ? Kind.NUMBERS : Kind.WORDS;
+    }
+    double[] numbers = column.numbers(rows);
+    long texts = Arrays.stream(rows).filter(column::isText).count();
+    if (2 * texts > rows.length) {
+      return Kind.WORDS;
+    }
+    return numbers.length > texts
+            && !column.holdsCodes()
+            && Arrays.stream(numbers).distinct().count() > FEW
+        ? Kind.NUMBERS
+        : Kind.CODES;
+  }
+
+  /** The names that at least five people have, and more of them than a run may leave out. */
+  private static List<String> frequent(IntFunction<String> names, long[] persons) {
+    Map<String, Long> counts =
+        IntStream.range(0, persons.length)
+            .mapToObj(i -> Map.entry(names.apply(i), persons[i]))
+            .distinct()
+            .collect(Collectors.groupingBy(Map.Entry::getKey, Collectors.counting()));
+    double least =
+        Math.max(
+            RareValueSuppression.MIN_PEOPLE,
+            DataSpec.USUAL_LEFT_OUT * Arrays.stream(persons).distinct().count());
+    return counts.keySet().stream()
+        .filter(name -> !name.isEmpty() && counts.get(name) >= least)
+        .sorted(Labels.BY_NUMBER_OR_NAME)
+        .toList();
+  }
+
+  /** For the owner: the label, and the columns of each kind. */
+  public Map<String, List<String>> shown() {
+    Map<String, List<String>> lines = new LinkedHashMap<>();
+    String unnamed =
+        table.isPresent()
+            ? "one of the columns below; 'label: COLUMN' in data.yaml says which"
+            : shown("that of each sample", classes);
+    lines.put("label", List.of(label.map(this::shown).orElse(unnamed)));
+    for (Kind kind : Kind.values()) {
+      lines.put(
+          kind.text,
+          kinds.keySet().stream()
+              .filter(column -> kinds.get(column) == kind && !isLabel(column))
+              .map(this::shown)
+              .toList());
+    }
+    lines.put(
+        "a person",
+        List.of(
+            data.personColumn()
+                .map(
+                    name ->
+                        "all samples with the same "
+                            + name
+                            + (hasIdentifier()
+                                ? "; each has a privacy budget of its own"
+                                : "; if that never changes, write 'identifier: " + name + "'"))
+                .orElse("each sample; if a column identifies people, write 'together: COLUMN'")));
+    lines.values().removeIf(List::isEmpty);
+    return lines;
+  }
+
+  /** Whether the owner has declared a column of lasting identifiers. */
+  public boolean hasIdentifier() {
+    return data.grouping().identifier().isPresent();
+  }
+
+  private String shown(Column column) {
+    return shown(column.name(), words.getOrDefault(column, List.of()));
+  }
+
+  private static String shown(String name, List<String> words) {
+    return words.isEmpty() ? name : name + " (" + String.join(", ", words) + ")";
+  }
+
+  /**
+   * How a definition reads the data in another way; nothing if it matches. It may read fewer
+   * columns, and know more classes.
+   *
+   * @param isStrict whether classes and the number of columns count. Not under differential
+   *     privacy, because one record can make a class frequent
+   */
+  public List<SchemaDifference> differences(DataSpec spec, boolean isStrict) {
+    return differences(spec, isStrict, isStrict, true);
+  }
+
+  private List<SchemaDifference> differences(
+      DataSpec spec, boolean isStrict, boolean setsClasses, boolean setsWords) {
+    List<SchemaDifference> found = new ArrayList<>();
+    Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
+    if (named.isPresent() && label.isPresent() && !named.equals(label)) {
+      found.add(new SchemaDifference.OtherLabel(named.get().name(), label.get().name()));
+    } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
+      compare(named.get(), spec.target().isPresent(), found);
+    }
+    if (setsClasses && spec.target().isEmpty()) {
+      List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
+      lacking.removeIf(new Vocabulary(spec.classes())::contains);
+      if (!lacking.isEmpty()) {
+        found.add(new SchemaDifference.MissingClasses(lacking));
+      }
+    }
+    // Without noise, skipping an exact number could show the one person who has it.
+    if (isStrict
+        && named.isPresent()
+        && (spec.target().isPresent() || !table.orElseThrow().options().ranges().isEmpty())
+        && !spec.labelGaps().stream().allMatch(named.get().missingValues()::contain)) {
+      found.add(new SchemaDifference.LabelGaps(spec.labelGaps()));
+    }
+    // Statistics count absent and unread columns as missing.
+    List<Feature> read =
+        spec.columns().stream()
+            .filter(
+                c ->
+                    setsWords
+                        || find(c.name())
+                            .map(own -> kinds.get(own) != Kind.UNREAD)
+                            .orElse(isNeeded(c)))
+            .toList();
+    for (Feature feature : read) {
+      if (find(feature.name())
+          .flatMap(Column::agreed)
+          .filter(AgreedSchema.Guess::added)
+          .isPresent()) {
+        found.add(new SchemaDifference.NewColumn(feature.name()));
+      }
+      find(feature.name())
+          .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
+          .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
+    }
+    long readable =
+        kinds.keySet().stream()
+            .filter(column -> !named.equals(Optional.of(column)))
+            .map(kinds::get)
+            .filter(kind -> kind == Kind.NUMBERS || kind == Kind.WORDS)
+            .count();
+    if (isStrict && 2 * read.size() < readable) {
+      found.add(new SchemaDifference.FewColumns(read.size()));
+    }
+    return found;
+  }
+
+  /** The same for statistics, whose sums will tell the classes, and which columns have words. */
+  public List<SchemaDifference> differencesOfStatistics(DataSpec spec) {
+    return differences(spec, true, false, false);
+  }
+
+  /** The same after statistics. They may find that numbers are words, such as postal codes. */
+  public List<SchemaDifference> differencesAfterStatistics(DataSpec spec) {
+    return differences(spec, true, true, false);
+  }
+
+  private Optional<Column> find(String name) {
+    return table.flatMap(own -> own.find(name));
+  }
+
+  private void compare(Column column, boolean asNumber, List<SchemaDifference> found) {
+    Kind kind = kinds.get(column);
+    if (kind == Kind.UNREAD) {
+      found.add(new SchemaDifference.UnreadColumn(column.name(), column.role()));
+    } else if (kind == Kind.NUMBERS && !asNumber) {
+      found.add(new SchemaDifference.NumbersAsCategories(column.name()));
+    } else if (kind == Kind.WORDS && asNumber) {
+      found.add(new SchemaDifference.CategoriesAsNumbers(column.name()));
+    }
+  }
+
+  /**
+   * Checks the titles of a definition's columns.
+   *
+   * @throws DataFormatException if one is missing
+   */
+  public void checkTitles(DataSpec spec) {
+    checkTitles(spec, spec.columns());
+  }
+
+  private void checkTitles(DataSpec spec, List<Feature> needed) {
+    data.checkColumns(spec);
+    TableSamples.of(data)
+        .ifPresent(rows -> needed.forEach(one -> rows.needed(one, spec.columns())));
+    TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
+  }
+
+  /**
+   * The same for statistics, which may go without columns of words. They need one known class:
+   * otherwise the training would learn {@code 0} and {@code 1} as further classes.
+   */
+  public void checkTitlesOfStatistics(DataSpec spec) {
+    // With a column to spare, another title is likely. Training would drop the column for all.
+    Set<Column> spare = new HashSet<>(kinds.keySet());
+    spare.removeIf(column -> !Set.of(Kind.WORDS, Kind.CODES).contains(kinds.get(column)));
+    spec.columns().forEach(feature -> find(feature.name()).ifPresent(spare::remove));
+    Optional<Column> named = table.flatMap(rows -> ClassColumn.byTitle(rows, spec.label()));
+    named.ifPresent(spare::remove);
+    checkTitles(
+        spec,
+        spec.columns().stream()
+            .filter(
+                c -> isNeeded(c) || (!spare.isEmpty() && !table.orElseThrow().isHidden(c.name())))
+            .toList());
+    spec.columns().forEach(this::checkCodes);
+    List<String> own = named.map(words::get).orElse(List.of());
+    if (spec.target().isEmpty()
+        && own.size() > 1
+        && !spec.classes().isEmpty()
+        && own.stream().noneMatch(new Vocabulary(spec.classes())::contains)) {
+      throw new DataFormatException(
+          "%s has none of the run's classes, which are %s.%s",
+          table.orElseThrow().file(),
+          DataSpec.listed(spec.classes()),
+          data.samples().adviceOnClasses(spec));
+    }
+  }
+
+  /** Without the owner's word, all codes of such a column would become "other". */
+  private void checkCodes(Feature feature) {
+    Optional<Column> column = find(feature.name()).filter(own -> kinds.get(own) == Kind.NUMBERS);
+    if (feature instanceof Feature.Category codes
+        && codes.declared()
+        && codes.values().size() > 1
+        && column.filter(table.orElseThrow()::mayHavePseudonyms).isPresent()) {
+      throw new DataFormatException(
+          "The run reads the numbers of %s as codes, but they could be pseudonyms. If they identify nobody, add 'schema: {%1$s: category}' to %s.",
+          column.orElseThrow().title(), TableOptions.FILE);
+    }
+  }
+
+  /** Statistics ask for numbers only if the first table uses them, so a wrong title is likely. */
+  private static boolean isNeeded(Feature column) {
+    return column instanceof Feature.Number;
+  }
+}

@@ -1,0 +1,334 @@
+package io.coppice.data.table;
+
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Labels;
+import io.coppice.data.Notation;
+import io.coppice.data.Vocabulary;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.NodeTuple;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
+
+/**
+ * Translates an owner's titles, words and classes into those of its coalition: the keys {@code
+ * columns}, {@code words}, {@code classes} and {@code missing} of {@value TableOptions#FILE}.
+ */
+/*
+ * The mapping is applied after a table is read. So the file's own titles and cells decide what is
+ * hidden, which column names people, and who is one person.
+ */
+final class Mapping {
+
+  private static final Map<String, String> EXAMPLES =
+      Map.of(
+          "columns", "{gender: sex}",
+          "words", "{gender: {female: f, male: m}}",
+          "classes", "{0: healthy, 1: ill}",
+          "missing", "[weight]");
+
+  private final Path file;
+
+  /** New rows may lack columns and words, and are too few to show what a column is for. */
+  private final boolean isForNewRows;
+
+  private final Map<String, String> columns = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+  /** By the mapped title of their column. */
+  private final Map<String, Map<String, String>> words =
+      new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+  private final Map<String, String> classes = new LinkedHashMap<>();
+  private final Set<String> missing = new LinkedHashSet<>();
+
+  Mapping(Path file, boolean isForNewRows) {
+    this.file = file;
+    this.isForNewRows = isForNewRows;
+  }
+
+  /**
+   * Takes its keys out of a YAML document. It reads the text of the nodes, because YAML would turn
+   * {@code no} into false and {@code 010} into 8. Its keys may repeat, so that an owner can append
+   * the line that a message shows.
+   */
+  static Mapping takeFrom(MappingNode document, Path file) {
+    Mapping found = new Mapping(file, false);
+    Map<String, Map<String, String>> byTitle = new LinkedHashMap<>();
+    Set<String> others = new HashSet<>();
+    for (NodeTuple entry : List.copyOf(document.getValue())) {
+      String key = entry.getKeyNode() instanceof ScalarNode name ? name.getValue() : "";
+      Node value = entry.getValueNode();
+      switch (key) {
+        case "columns" -> found.readPairs(key, value, found.columns);
+        case "classes" -> found.readPairs(key, value, found.classes);
+        case "words" ->
+            found.forEach(
+                key,
+                value,
+                (title, pairs) ->
+                    found.readPairs(
+                        key, pairs, byTitle.computeIfAbsent(title, _ -> new LinkedHashMap<>())));
+        case "missing" ->
+            (value instanceof SequenceNode list ? list.getValue() : List.of(value))
+                .forEach(title -> found.missing.add(found.text(key, title)));
+        default -> {
+          if (!others.add(key)) { // a second 'ignore' would open the columns of the first
+            throw found.wrong(
+                entry.getKeyNode(), "'%s' occurs twice; merge the two into one line.", key);
+          }
+          continue;
+        }
+      }
+      document.getValue().remove(entry);
+    }
+    byTitle.forEach(
+        (title, pairs) ->
+            found
+                .words
+                .computeIfAbsent(found.name(title), _ -> new LinkedHashMap<>())
+                .putAll(pairs));
+    return found;
+  }
+
+  private void readPairs(String key, Node pairs, Map<String, String> target) {
+    forEach(
+        key,
+        pairs,
+        (own, common) -> {
+          if (target.put(own, text(key, common)) != null) {
+            throw wrong(common, "'%s' maps %s twice; keep one of the two.", key, own);
+          }
+        });
+  }
+
+  private void forEach(String key, Node pairs, BiConsumer<String, Node> action) {
+    if (!(pairs instanceof MappingNode map)) {
+      throw malformed(key, pairs);
+    }
+    map.getValue()
+        .forEach(pair -> action.accept(text(key, pair.getKeyNode()), pair.getValueNode()));
+  }
+
+  private String text(String key, Node node) {
+    if (node instanceof ScalarNode scalar && !scalar.getValue().isBlank()) {
+      return Notation.composed(scalar.getValue().strip());
+    }
+    throw malformed(key, node);
+  }
+
+  private DataFormatException malformed(String key, Node node) {
+    return wrong(node, "%s has a wrong value; write it like '%1$s: %s'.", key, EXAMPLES.get(key));
+  }
+
+  private DataFormatException wrong(Node node, String problem, Object... values) {
+    return new DataFormatException(
+        "%s:%d: %s", file, node.getStartMark().getLine() + 1, format(problem, values));
+  }
+
+  private void refuseIf(boolean isWrong, String problem, Object... values) {
+    if (isWrong) {
+      throw new DataFormatException("%s: %s", file, format(problem, values));
+    }
+  }
+
+  /** This mapping of the training data for new rows, whose own entries count more. */
+  Mapping forNewRows(Mapping own, Path where) {
+    Mapping both = new Mapping(where, true);
+    for (Mapping one : List.of(this, own)) {
+      both.columns.putAll(one.columns);
+      both.words.putAll(one.words);
+      both.classes.putAll(one.classes);
+      both.missing.addAll(one.missing);
+    }
+    return both;
+  }
+
+  /** Where its owner adds a line. */
+  Path file() {
+    return file;
+  }
+
+  boolean isForNewRows() {
+    return isForNewRows;
+  }
+
+  boolean isEmpty() {
+    return columns.isEmpty() && words.isEmpty() && classes.isEmpty() && missing.isEmpty();
+  }
+
+  boolean hasClasses() {
+    return !classes.isEmpty();
+  }
+
+  Set<String> missing() {
+    return missing;
+  }
+
+  boolean isDeclaredMissing(String name) {
+    return missing.stream().anyMatch(name::equalsIgnoreCase);
+  }
+
+  /** What runs call the column with this title. */
+  String name(String title) {
+    return columns.getOrDefault(title, title);
+  }
+
+  /** Whether another column, or none, takes the place of the one with this title. */
+  boolean replaces(String title) {
+    return Stream.concat(columns.values().stream(), missing.stream())
+        .anyMatch(title::equalsIgnoreCase);
+  }
+
+  /**
+   * Changes a table that is completely read.
+   *
+   * @throws DataFormatException if this mapping does not fit it, or would open a column
+   */
+  void applyTo(Table table) {
+    List<Column> renamed = rename(table);
+    for (String name : missing) {
+      Optional<Column> present = table.find(name);
+      refuseIf(
+          present.isPresent() && !isForNewRows,
+          "'missing' names %s, which %s has. Remove it there, or hide the column with 'ignore: [%s]'.",
+          name,
+          table.file(),
+          present.map(Column::title).orElse(name));
+      if (present.isEmpty()) {
+        table.addAbsent(name);
+        table.notes().add("%s is declared missing, so it is treated as empty in every row.", name);
+      }
+    }
+    // An entry without a column may be for another export, such as the rows to predict.
+    columns.forEach(
+        (title, name) -> {
+          if (!isForNewRows && renamed.stream().noneMatch(c -> c.title().equalsIgnoreCase(title))) {
+            refuseIf(table.find(name).isEmpty(), "%s", lacks(table, "columns", title));
+          }
+        });
+    words.forEach(
+        (name, pairs) -> {
+          Optional<Column> column = table.find(name);
+          checkNotHidden(table, "words", name, column.isEmpty());
+          refuseIf(column.isEmpty() && !isForNewRows, "%s", lacks(table, "words", name));
+          column.ifPresent(own -> translate(table, "words", own, pairs));
+        });
+    if (hasClasses()) {
+      Optional<Column> label = ClassColumn.byTitle(table, Optional.empty());
+      refuseIf(
+          label.isEmpty() && !isForNewRows,
+          "'classes' needs to know the label column; add 'label: COLUMN' with one of %s.",
+          table.listed());
+      refuseIf(!table.options().ranges().isEmpty(), "Write either 'classes' or 'ranges'.");
+      label.ifPresent(own -> translate(table, "classes", own, classes));
+    }
+  }
+
+  private List<Column> rename(Table table) {
+    List<Column> renamed = new ArrayList<>();
+    Map<String, Column> taken = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    columns.keySet().forEach(title -> checkNotHidden(table, "columns", title, true));
+    for (Column column : table.columns()) {
+      if (columns.containsKey(column.title())) {
+        checkNamesNobody(table, "columns", column);
+        column.rename(name(column.title()));
+        renamed.add(column);
+      }
+      Column other = taken.put(column.name(), column);
+      if (other != null && (renamed.contains(column) || renamed.contains(other))) {
+        throw new DataFormatException(
+            "%s: 'columns' gives %s and %s of %s the same name, %s. Map only one to it, and hide"
+                + " the other with 'ignore'.",
+            file, other.title(), column.title(), table.file(), column.name());
+      }
+    }
+    table.indexColumns();
+    return renamed;
+  }
+
+  private static String lacks(Table table, String key, String title) {
+    return format(
+        "'%s' names a column %s, which %s lacks; it has %s. Your own title comes first, as in '%1$s: %s'.",
+        key, title, table.file(), table.listed(), EXAMPLES.get(key));
+  }
+
+  private void checkNotHidden(Table table, String key, String title, boolean isMeant) {
+    refuseIf(
+        isMeant && !isForNewRows && table.isHidden(title),
+        "'%s' names %s, which 'ignore' hides. Remove it from one of the two.",
+        key,
+        title);
+  }
+
+  private void checkNamesNobody(Table table, String key, Column column) {
+    boolean isLabel = table.options().label().filter(column.title()::equalsIgnoreCase).isPresent();
+    refuseIf(
+        column.role().isName() && !isLabel && !isForNewRows,
+        "'%s' cannot map %s, because it %s. If it is a feature, write 'keep: [%2$s]'.",
+        key,
+        column.title(),
+        column.role().reason);
+  }
+
+  private void translate(Table table, String key, Column column, Map<String, String> pairs) {
+    String title = column.title();
+    refuseIf(column.original() != column, "'words' and 'classes' both map %s; keep one.", title);
+    refuseIf(!column.hasWords(), "'%s' cannot map %s: it has too many values.", key, title);
+    if (key.equals("words")) {
+      checkNamesNobody(table, key, column);
+    }
+    List<String> found =
+        column.dictionary().stream().skip(1).sorted(Labels.BY_NUMBER_OR_NAME).toList();
+    Vocabulary present = new Vocabulary(found);
+    List<String> unused = pairs.keySet().stream().filter(word -> !present.contains(word)).toList();
+    // No failure: next month's export may lack a rare word.
+    table
+        .notes()
+        .warnIf(
+            !unused.isEmpty() && !isForNewRows,
+            "unused-mapping",
+            "'%s' in %s maps %s, which never occurs in %s of %s. That column has %s.",
+            key,
+            file,
+            DataSpec.listed(unused),
+            title,
+            table.file().getFileName(),
+            found.isEmpty() ? "no values" : DataSpec.listed(MappingAdvice.frequent(column)));
+    table.replace(column, column.translated(translation(pairs)));
+  }
+
+  Map<String, String> words(String title) {
+    return words.getOrDefault(name(title), Map.of());
+  }
+
+  UnaryOperator<String> classTranslation() {
+    return translation(classes);
+  }
+
+  /** Translates the categories of the column that runs call by this name. */
+  UnaryOperator<String> translation(String name) {
+    return words.containsKey(name) ? translation(words.get(name)) : UnaryOperator.identity();
+  }
+
+  private static UnaryOperator<String> translation(Map<String, String> pairs) {
+    Vocabulary own = new Vocabulary(List.copyOf(pairs.keySet()));
+    List<String> common = List.copyOf(pairs.values());
+    return word -> own.contains(word) ? common.get(own.indexOf(word)) : word;
+  }
+}

@@ -1,0 +1,318 @@
+package io.coppice.data.table;
+
+import io.coppice.common.random.SplitMix64;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.MissingValues;
+import io.coppice.data.Moments;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.SampleGroups;
+import io.coppice.data.Timeline;
+import io.coppice.data.image.Images;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntToLongFunction;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** Samples that belong together because a column gives them the same name. */
+public final class NamedPeople extends SampleGroups {
+
+  /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
+  private static final int BLOCKS = 50;
+
+  /** Correlation of a column with itself, one row later, from which it changes slowly. */
+  private static final double SLOW = 0.8;
+
+  private static final Pattern IN_PATH =
+      Pattern.compile(
+          "(?i)(?<![a-z0-9])(patient|person|subject|sub|user|case|machine|p)[-_ ]?\\d+");
+
+  private final Optional<Table> table;
+  private final int[] rows;
+
+  /** Columns that name people or things, best first. */
+  private final List<Column> names;
+
+  private final Optional<Column> person;
+
+  /** Columns such as "patient" that were still empty when the owner agreed. */
+  private final List<Column> lateNames = new ArrayList<>();
+
+  /**
+   * The rows of each value, in identifiers that were unique when the owner agreed. A value that
+   * repeats now names a person.
+   */
+  private final Map<Column, Map<String, Integer>> laterRepeats = new LinkedHashMap<>();
+
+  /** Whether names keep most samples together. Known once there are groups. */
+  private boolean areMostlyNamed;
+
+  /**
+   * @param rows the last row of each sample in its table
+   * @param content a hash of each sample's values
+   * @param names best first
+   */
+  NamedPeople(int[] rows, IntToLongFunction content, Optional<Table> table, List<Column> names) {
+    super(rows.length, content);
+    this.table = table;
+    this.rows = rows;
+
+    this.names = names;
+    this.person = table.isPresent() ? table.get().person(names) : among(names);
+    for (Column column : person.isEmpty() ? names : List.<Column>of()) {
+      if (column.agreed().filter(guess -> guess.unique() && !guess.added()).isPresent()
+          && !ColumnRole.namesSeries(column.title())
+          && column.different() < column.filled()) {
+        laterRepeats.put(column, column.counts());
+      }
+    }
+    for (Column column : table.map(Table::allColumns).orElse(List.of())) {
+      if (isLateIdentifier(column, table.orElseThrow().options())) {
+        if (ColumnRole.isPerson(column.title())) {
+          lateNames.add(column.original());
+        } else {
+          laterRepeats.put(column.original(), column.original().counts());
+        }
+      }
+    }
+  }
+
+  /**
+   * Whether a column had too few values at consent to show that it names people. Its title decides,
+   * so that no row changes how others are grouped.
+   */
+  static boolean isLateIdentifier(Column column, TableOptions options) {
+    String title = column.title();
+    return column
+            .agreed()
+            .filter(
+                guess ->
+                    !guess.mostlyFilled() && guess.unique() && guess.role() != ColumnRole.PEOPLE)
+            .isPresent()
+        && options.together().isEmpty()
+        && !options.keep().contains(title)
+        && !options.label().equals(Optional.of(title))
+        && (ColumnRole.isPerson(title)
+            || (ColumnRole.isKey(title)
+                && column.declared().filter(ColumnSchema::isComplete).isEmpty()));
+  }
+
+  /** For images whose paths may name people. */
+  public static SampleGroups ofImages(
+      List<Images.Sample> samples, int[] rows, IntToLongFunction content) {
+    // A class that is a person must not stay together.
+    boolean arePeople = inPaths(samples.stream().map(Images.Sample::className)).missing() == 0;
+    Column names = inPaths(samples.stream().map(sample -> sample.file().name()));
+    return new NamedPeople(rows, content, Optional.empty(), arePeople ? List.of() : List.of(names));
+  }
+
+  /** The best of some columns with names, if any names people. */
+  static Optional<Column> among(List<Column> names) {
+    // The only person with an email address must not make all others nameless.
+    Comparator<Column> sparseLast =
+        Comparator.comparing(
+            column ->
+                column.role() != ColumnRole.TOGETHER
+                    && column.missing() > MIN_GROUPS * column.different());
+    // Nor must five school subjects take the place of many students.
+    boolean areMany =
+        names.stream()
+            .anyMatch(
+                column ->
+                    column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY);
+    return names.stream()
+        .filter(NamedPeople::namesPeople)
+        .filter(
+            column ->
+                !areMany
+                    || column.role() == ColumnRole.TOGETHER
+                    || column.different() >= MIN_GROUPS)
+        .sorted(sparseLast)
+        .findFirst();
+  }
+
+  /** A column with the names in paths such as {@code patient7/1.png}, one for each row. */
+  static Column inPaths(Stream<String> paths) {
+    Column column = new Column("person in the file's path", true);
+    column.setRole(ColumnRole.THINGS);
+    paths
+        .map(IN_PATH::matcher)
+        .forEach(name -> column.add(name.find() ? name.group() : "", Float.NaN));
+    return column;
+  }
+
+  /**
+   * Three patients are three people, but three sites are not. Copies often get new ids. The largest
+   * group does not count, or one person with many rows would turn all rows into people.
+   */
+  private static boolean namesPeople(Column column) {
+    if (column.role() != ColumnRole.THINGS) {
+      return true;
+    }
+    List<Integer> sizes =
+        column.counts().values().stream().sorted(Comparator.reverseOrder()).toList();
+    if (ColumnRole.namesPlaces(column) || sizes.size() < MIN_GROUPS || sizes.getFirst() == 1) {
+      return false;
+    }
+    int second = sizes.get(1);
+    return sizes.size() >= ColumnRole.MANY
+        || second <= (column.size() - sizes.getFirst() + second) / MIN_GROUPS;
+  }
+
+  @Override
+  public long person(int sample) {
+    return namedBy(sample)
+        .map(column -> name(column, sample))
+        .orElseGet(() -> super.person(sample));
+  }
+
+  /** Capital letters and zeros in front make no other person. A missing value names nobody. */
+  private long name(Column column, int sample) {
+    String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
+    return isMissing(name) ? content(sample) : SplitMix64.seed(name.replaceFirst("^0+", ""));
+  }
+
+  private static boolean isMissing(String name) {
+    return name.isEmpty() || MissingValues.isNoNumber(name.toLowerCase(Locale.ROOT));
+  }
+
+  @Override
+  protected boolean isNamed(int sample) {
+    return namedBy(sample).isPresent() || super.isNamed(sample);
+  }
+
+  private Optional<Column> namedBy(int sample) {
+    int row = rows[sample];
+    Predicate<Column> hasName = column -> !isMissing(column.text(row));
+    return person
+        .filter(hasName)
+        .or(
+            () ->
+                lateNames.stream()
+                    .filter(hasName)
+                    .filter(column -> !ColumnRole.isAnswer(column.text(row)))
+                    .findFirst())
+        .or(
+            () ->
+                laterRepeats.keySet().stream()
+                    .filter(hasName)
+                    .filter(column -> laterRepeats.get(column).get(column.text(row)) > 1)
+                    .findFirst());
+  }
+
+  @Override
+  public Optional<String> column() {
+    return person.map(Column::name);
+  }
+
+  @Override
+  public Optional<String> identifier() {
+    return column()
+        .filter(name -> table.flatMap(own -> own.options().identifier()).equals(Optional.of(name)));
+  }
+
+  @Override
+  protected void checkWindows() {
+    int window = table.map(own -> own.options().window()).orElse(1);
+    if (table.isPresent() && table.get().options().stride() != window) {
+      throw new DataFormatException(
+          "With privacy.epsilon, windows must not overlap or skip rows; remove 'stride' from data.yaml.");
+    }
+    if (window > 1 && person.isEmpty()) {
+      throw new DataFormatException(
+          "With privacy.epsilon, windows need 'together: COLUMN' in data.yaml, because one more row would shift all later windows.");
+    }
+    person.ifPresent(
+        column -> {
+          for (int last : rows) {
+            if (IntStream.range(last + 1 - window, last)
+                .anyMatch(row -> column.word(row) != column.word(last))) {
+              throw new DataFormatException(
+                  "With privacy.epsilon, a window must have one %s; write a file for each.",
+                  column.name());
+            }
+          }
+        });
+  }
+
+  @Override
+  protected void joinRelated() {
+    boolean areNamed = false;
+    for (Column column : names) {
+      boolean repeats = column.different() > 1 && column.different() < column.filled();
+      if (repeats && ColumnRole.namesPlaces(column)) {
+        notes.addItem(
+            "Training and test data share the places in %s. If such a column identifies people, add"
+                + " 'together: COLUMN' to data.yaml.",
+            column.name());
+      } else if (repeats) {
+        areNamed |= join("Samples with the same " + column.name(), sample -> name(column, sample));
+        notes.addIf(column.missing() > 0, "%,d rows have no %s.", column.missing(), column.name());
+      }
+    }
+    areMostlyNamed = 2 * Arrays.stream(groups()).distinct().count() <= rows.length;
+    notes.addIf(
+        areNamed && table.isPresent(),
+        "To group the samples by another column, add 'together: COLUMN' to data.yaml.");
+    // Names that change in every other window do not keep the neighbours together.
+    int[] groups = groups();
+    long changes = IntStream.range(1, rows.length).filter(i -> groups[i] != groups[i - 1]).count();
+    if (2 * changes > rows.length && table.isPresent() && table.get().options().window() > 1) {
+      join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));
+    }
+  }
+
+  @Override
+  protected String cell(int sample, String name) {
+    return table.isEmpty() ? super.cell(sample, name) : table.get().cell(rows[sample], name);
+  }
+
+  @Override
+  protected Optional<Names> names(String title) {
+    return table
+        .flatMap(own -> own.any(title))
+        .or(() -> names.stream().findFirst())
+        .map(column -> new Names(column.name(), sample -> name(column, sample)));
+  }
+
+  @Override
+  public Optional<Timeline> timeline() {
+    groups();
+    return table.filter(_ -> !areMostlyNamed).flatMap(Table::time).map(time -> time.of(rows));
+  }
+
+  @Override
+  public boolean areNeighboursAlike() {
+    groups();
+    List<Column> measured =
+        table.stream()
+            .filter(own -> !areMostlyNamed && own.options().window() == 1)
+            .flatMap(own -> own.columns().stream())
+            .filter(
+                column ->
+                    column.role() == ColumnRole.VALUES
+                        && column.isNumber()
+                        && column.different() > RareValueSuppression.MIN_COUNTED)
+            .toList();
+    long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
+    return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
+  }
+
+  /** Von Neumann's ratio of successive differences to the variance. */
+  private static boolean changesSlowly(double[] numbers) {
+    double steps =
+        IntStream.range(1, numbers.length)
+            .mapToDouble(i -> Math.pow(numbers[i] - numbers[i - 1], 2))
+            .average()
+            .orElse(0);
+    return steps < 2 * (1 - SLOW) * Math.pow(Moments.of(numbers).deviation(), 2);
+  }
+}

@@ -1,0 +1,616 @@
+package io.coppice.data.table;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Numbers;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Notation;
+import io.coppice.data.Notes;
+import io.coppice.data.image.ImageFile;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Rows from files with the same columns. All cells are kept: the run says which ones it needs. Each
+ * row may have an image.
+ */
+/*
+ * A table on its way to a network: Datasets finds the files, TableReader fills a Table, and
+ * TableSamples adds the classes. Dataset.preprocess asks for TableInputs, the numbers that a run
+ * wants. TableReview suggests what a run should do with each column. ColumnRole tells names from
+ * features, and NamedPeople keeps the rows of one name together.
+ */
+public final class Table {
+
+  /**
+   * A file.
+   *
+   * @param place start of a message about a row, which its number follows
+   * @param start its first row in the table
+   */
+  private record Part(Path file, String place, int start) {}
+
+  /** If a larger share of a column is outside its schema, the schema is probably wrong. */
+  private static final double MANY_OUTSIDE = 0.1;
+
+  private final TableOptions options;
+
+  private final boolean mayNameImages;
+  private final Map<String, Column> columns = new LinkedHashMap<>();
+  private final List<Part> parts = new ArrayList<>();
+  private final Notes notes = new Notes();
+
+  /** By their title in the file. Also those that are ignored or nameless: they may name people. */
+  private final Map<String, Column> all = new LinkedHashMap<>();
+
+  /** The number of each row in its file. */
+  private long[] lines = new long[1024];
+
+  private int rows;
+
+  /** The columns of the current file, by position. */
+  private final List<Column> targets = new ArrayList<>();
+
+  /** Rows of the files that are no rows of this table, by position from 0. */
+  private final BitSet leftOut = new BitSet();
+
+  /** Rows of the files up to now. */
+  private int position;
+
+  /** Of each row; null for one that was not found. Empty for a table without images. */
+  private final List<ImageFile> images = new ArrayList<>();
+
+  /** Columns that the files mark as classes. */
+  private final Set<String> marked = new HashSet<>();
+
+  private final List<String> classLines = new ArrayList<>();
+  private final Set<String> shortLines = new HashSet<>();
+  private Optional<TimeColumn> time = Optional.empty();
+  private boolean isReordered;
+  private final Map<String, FileFormat> formats = new LinkedHashMap<>();
+  private final List<String> brokenRows = new ArrayList<>();
+
+  Table(TableOptions options, boolean mayNameImages) {
+    this.mayNameImages = mayNameImages;
+
+    this.options = options;
+  }
+
+  TableOptions options() {
+    return options;
+  }
+
+  Mapping mapping() {
+    return options.mapping();
+  }
+
+  /** Whether the owner ignores the column with this title. */
+  boolean isHidden(String title) {
+    return options.ignore().stream().anyMatch(title::equalsIgnoreCase);
+  }
+
+  /** What people should know about how the table was read. */
+  Notes notes() {
+    return notes;
+  }
+
+  /** Places of lines that look like the classes of a table on its side. */
+  List<String> classLines() {
+    return classLines;
+  }
+
+  /** The {@linkplain #line lines} of new rows with fewer cells than the header. */
+  Set<String> shortLines() {
+    return shortLines;
+  }
+
+  /** By the name of the file. Parquet and Avro need none. */
+  Map<String, FileFormat> formats() {
+    return formats;
+  }
+
+  /** Place and fault of each row that does not fit the agreed format. */
+  List<String> brokenRows() {
+    return brokenRows;
+  }
+
+  List<ImageFile> images() {
+    return images;
+  }
+
+  /** The column that the files mark as the only one with classes. */
+  Optional<String> marked() {
+    return marked.size() == 1 ? marked.stream().findFirst() : Optional.empty();
+  }
+
+  void mark(String column) {
+    marked.add(column);
+  }
+
+  /** The first file, for messages. */
+  public Path file() {
+    return parts.getFirst().file();
+  }
+
+  Path file(int row) {
+    return part(row).file();
+  }
+
+  /** All columns with a name that the options do not ignore, and that names no images. */
+  List<Column> columns() {
+    return List.copyOf(columns.values());
+  }
+
+  /** Also those that are ignored or have no name, if all files have them. */
+  List<Column> allColumns() {
+    return all.values().stream().filter(column -> column.size() == rows).toList();
+  }
+
+  Optional<Column> find(String title) {
+    String name = Notation.composed(title);
+    Stream<String> alike = columns.keySet().stream().filter(name::equalsIgnoreCase);
+    return Optional.ofNullable(columns.get(name)).or(() -> alike.findFirst().map(columns::get));
+  }
+
+  /**
+   * Finds a column.
+   *
+   * @throws DataFormatException if there is none
+   */
+  Column column(String name) {
+    if (find(name).isEmpty()) {
+      throw new DataFormatException("%s has no column %s; it has %s.", file(), name, listed());
+    }
+    return find(name).get();
+  }
+
+  /** The word that a column has in the sample that ends with this row. */
+  String cell(int last, String name) {
+    Column column = column(name);
+    if (!column.hasWords()) {
+      throw new DataFormatException("%s: %s has too many different values.", file(), name);
+    }
+    int start = last + 1 - options.window();
+    if (IntStream.range(start, last).anyMatch(row -> column.word(row) != column.word(last))) {
+      throw new DataFormatException(
+          "%sThe next %d rows are one sample, but differ in %s; write a file for each value.",
+          place(start), options.window(), name);
+    }
+    return column.text(last);
+  }
+
+  /** Names of columns for a message. */
+  String listed() {
+    return DataSpec.listed(List.copyOf(columns.keySet()));
+  }
+
+  int rows() {
+    return rows;
+  }
+
+  int[] allRows() {
+    return IntStream.range(0, rows).toArray();
+  }
+
+  /** Rows of the files that are no rows of this table, by position from 0. */
+  BitSet leftOut() {
+    return leftOut;
+  }
+
+  /** Where a row comes from, as the start of a message. */
+  String place(int row) {
+    return part(row).place() + lines[row] + ": ";
+  }
+
+  /** The file of a row and its line there, such as {@code a.csv:17}. */
+  String line(int row) {
+    return file(row).getFileName() + ":" + lines[row];
+  }
+
+  private Part part(int row) {
+    return parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
+  }
+
+  /** When each row was recorded, if a column tells it. */
+  Optional<TimeColumn> time() {
+    return time;
+  }
+
+  /** Whether the rows have another order than in the files. */
+  boolean isReordered() {
+    return isReordered;
+  }
+
+  /** Ignored columns count, too: people ignore times because they are no features. */
+  private void findTime() {
+    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    time =
+        TimeColumn.among(
+            allColumns().stream()
+                .filter(column -> column != label.orElse(null))
+                .filter(column -> !column.isNumber() || !options.keep().contains(column.title()))
+                .filter(
+                    column ->
+                        options.window() > 1
+                            || DateParts.isOne(column)
+                            || !ColumnRole.isSurvivalTime(column, columns()))
+                .toList(),
+            notes);
+    time.ifPresent(
+        own ->
+            notes.warnIf(
+                own.missing() > 0,
+                "missing-times",
+                "%,d of %,d rows have no readable %s, so they get the time of the row above.",
+                own.missing(),
+                rows,
+                own.column().name()));
+  }
+
+  /** The name of a file, once for each of its rows. */
+  private Stream<String> fileNames(int part) {
+    String name = parts.get(part).file().getFileName().toString();
+    return Collections.nCopies(end(part) - parts.get(part).start(), name).stream();
+  }
+
+  private int end(int part) {
+    return part + 1 < parts.size() ? parts.get(part + 1).start() : rows;
+  }
+
+  /**
+   * Begins a file.
+   *
+   * @param place start of a message about a row, which its number follows
+   * @param header names of all columns, in the order of the cells; empty for those without a name
+   * @throws DataFormatException if there are other columns than in the first file
+   */
+  void begin(Path file, String place, List<String> header) {
+    List<String> names = new ArrayList<>();
+    targets.clear();
+    for (String title : header) {
+      String name =
+          find(title)
+              .map(Column::name)
+              .filter(own -> !header.contains(own))
+              .orElse(Notation.composed(title));
+      // Pandas writes the index of its rows as a first column without a name.
+      String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
+      targets.add(all.computeIfAbsent(key, this::newColumn));
+      if (!name.isEmpty() && !options.ignore().contains(name)) {
+        names.add(name);
+      }
+    }
+    if (parts.isEmpty()) {
+      names.forEach(name -> columns.put(name, all.get(name)));
+    }
+    Path first = parts.isEmpty() ? file : file();
+    Set<String> found = new HashSet<>(names);
+    if (!parts.isEmpty() && columns.keySet().stream().noneMatch(found::contains)) {
+      throw new DataFormatException(
+          "%s and %s have no column in common; put all columns into one file.", file, first);
+    }
+    columns.keySet().forEach(name -> checkHas(file, found, name, first));
+    names.forEach(name -> checkHas(first, columns.keySet(), name, file));
+    long nameless = header.stream().filter(String::isEmpty).count();
+    if (nameless > 0) {
+      notes.warnItem(
+          "unnamed-columns", "Skipped columns without a name: %s.", nameless + " in " + file);
+    }
+    parts.add(new Part(file, place, rows));
+  }
+
+  private Column newColumn(String name) {
+    boolean isChosen = options.groupsBy(name);
+    Column column = new Column(name, mayNameImages || isChosen || ColumnRole.mayName(name));
+    column.follow(options);
+    return column;
+  }
+
+  /** A column whose words are known, even if it is ignored. */
+  Optional<Column> any(String name) {
+    return Optional.ofNullable(all.get(name)).filter(c -> c.size() == rows && c.hasWords());
+  }
+
+  /**
+   * The columns that name people or things, best first. Ignored ones count, too.
+   *
+   * @param label keeps nothing together, even if its classes are people
+   */
+  List<Column> names(ClassColumn label) {
+    Stream<String> files =
+        IntStream.range(0, parts.size() > 1 ? parts.size() : 0).boxed().flatMap(this::fileNames);
+    return Stream.concat(all.values().stream(), Stream.of(NamedPeople.inPaths(files)))
+        .filter(column -> column.size() == rows && column.hasWords())
+        .filter(
+            column ->
+                column.role().isName()
+                    || (options.keep().contains(column.title())
+                        && ColumnRole.surelyNamesPeople(column)))
+        .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
+        .sorted(
+            Comparator.comparing(
+                    (Column column) -> column.role().isName() ? column.role() : ColumnRole.PEOPLE)
+                .thenComparing(column -> column.different() + column.missing()))
+        .toList();
+  }
+
+  /**
+   * The column that names people: the agreed one, or else the best of these {@link #names}.
+   *
+   * @throws DataFormatException if the export lacks the agreed one
+   */
+  Optional<Column> person(List<Column> names) {
+    Optional<AgreedSchema> agreed =
+        options
+            .agreed()
+            .filter(
+                earlier ->
+                    earlier.columns().keySet().stream()
+                        .allMatch(title -> options.guess(title).isPresent()));
+    if (agreed.isEmpty() || options.together().isPresent()) {
+      return NamedPeople.among(names);
+    }
+    if (agreed.get().person().isEmpty()) {
+      return NamedPeople.among(
+          names.stream()
+              .filter(
+                  column -> column.role() == ColumnRole.PEOPLE && options.mentions(column.title()))
+              .toList());
+    }
+    return agreed
+        .get()
+        .person()
+        .map(
+            title ->
+                any(title)
+                    .or(
+                        () ->
+                            names.stream()
+                                .filter(column -> column.title().equals(title))
+                                .findFirst())
+                    .orElseThrow(
+                        () ->
+                            AgreedSchema.misfit(
+                                file(), "it lacks " + title + ", which identifies people")));
+  }
+
+  /**
+   * Many different numbers may be pseudonyms that nobody has recognised, each with many rows. That
+   * does no harm if another column surely names people, because then five of them must share a
+   * category.
+   */
+  boolean mayHavePseudonyms(Column column) {
+    return column.hasManyNumbers()
+        && person(names(ClassColumn.of(this, Optional.empty())))
+            .filter(
+                own ->
+                    own.role() != ColumnRole.THINGS
+                        && own.different() >= ColumnRole.MANY
+                        && own.filled() >= CellMarks.NUMBERS * rows)
+            .isEmpty();
+  }
+
+  private void checkHas(Path file, Set<String> names, String name, Path other) {
+    if (!names.contains(name)) {
+      throw new DataFormatException(
+          "%s has no column %s, but %s has; to leave it out, write 'ignore: [%s]' in %s.",
+          file, name, other, name, options.fileFor(file));
+    }
+  }
+
+  /** Adds a cell that has a type. */
+  void add(int position, Object cell) {
+    switch (cell) {
+      case null -> add(position, "", Float.NaN);
+      case Number number -> add(position, Notation.text(number), number.floatValue());
+      // As Pandas writes it, in case that another partner has a text file.
+      case Boolean flag -> add(position, flag ? "True" : "False", flag ? 1 : 0);
+      default -> {
+        String text = cell.toString().strip();
+        add(position, text, Notation.POINT.number(text));
+      }
+    }
+  }
+
+  /**
+   * Adds a cell of text.
+   *
+   * @param number what the text means; NaN if it is no number
+   */
+  void add(int position, String text, float number) {
+    Column target = targets.get(position);
+    String word = Float.isNaN(number) ? Notation.composed(text) : text;
+    boolean isMissing = target.missingValues().contain(word, number);
+    target.add(isMissing ? "" : word, isMissing || Float.isInfinite(number) ? Float.NaN : number);
+  }
+
+  /**
+   * Ends a row.
+   *
+   * @param line its number in the file
+   */
+  void endRow(long line) {
+    if (rows == lines.length) {
+      lines = Arrays.copyOf(lines, rows * 2);
+    }
+    lines[rows++] = line;
+    position++;
+  }
+
+  /** Counts a line without data. */
+  void leaveOut() {
+    leftOut.set(position++);
+  }
+
+  /** Takes a column that is no feature out of the table. */
+  void remove(Column column) {
+    columns.remove(column.name());
+    all.remove(column.name());
+  }
+
+  /** Finds the columns by their new names from now on. */
+  void indexColumns() {
+    List<Column> renamed = columns();
+    columns.clear();
+    renamed.forEach(column -> columns.put(column.name(), column));
+  }
+
+  void replace(Column column, Column translated) {
+    columns.put(column.name(), translated);
+    all.replace(column.title(), column, translated);
+  }
+
+  /** Adds an empty column that the files lack. */
+  void addAbsent(String name) {
+    Column column = new Column(name, false);
+    column.follow(options.readingBy(Optional.empty()));
+    IntStream.range(0, rows).forEach(_ -> column.add("", Float.NaN));
+    columns.put(name, column);
+  }
+
+  boolean isInFile(Column column) {
+    return all.get(column.title()) == column;
+  }
+
+  /**
+   * A column of the files, even if it is ignored: by its title, or else by its mapped name.
+   *
+   * @throws DataFormatException if there is none
+   */
+  Column inFile(String title) {
+    return Optional.ofNullable(all.get(title))
+        .or(() -> all.values().stream().filter(c -> c.title().equalsIgnoreCase(title)).findFirst())
+        .filter(column -> column.size() == rows)
+        .or(() -> find(title).filter(this::isInFile))
+        .orElseThrow(() -> new DataFormatException("%s has no column %s.", file(), title));
+  }
+
+  /**
+   * The samples: rows, or windows of successive rows of a file.
+   *
+   * @throws DataFormatException if there are none
+   */
+  public Dataset build() {
+    if (!mapping().isForNewRows()) {
+      ChangeLog.check(this);
+    }
+    checkNamed("ignore", mapping().isForNewRows() ? List.of() : options.ignore());
+    checkNamed(
+        options.identifier().isPresent() ? "identifier" : "together",
+        options.together().stream().toList());
+    checkNamed("keep", options.keep());
+    mapping().applyTo(this);
+    options.agreed().ifPresent(agreed -> agreed.check(this));
+    if (!mapping().isForNewRows()) {
+      applySchema();
+    }
+    findTime();
+    if (!images.isEmpty()) {
+      return ImageTable.read(this);
+    }
+    for (Column column : columns()) {
+      if (column.limits() > 0 && column.isNumber()) {
+        notes.addItem(
+            "Values such as <2.0 are replaced by their limit: %s.",
+            column.name() + " (" + Numbers.count(column.limits(), "row") + ")");
+      }
+    }
+    IntStream.Builder starts = IntStream.builder();
+    int start = 0;
+    for (int length : series()) {
+      for (int row = 0; row + options.window() <= length; row += options.stride()) {
+        starts.add(start + row);
+      }
+      start += length;
+    }
+    int[] samples = starts.build().toArray();
+    if (samples.length == 0 || columns.isEmpty()) {
+      throw new DataFormatException(
+          "%s has %d rows and %d columns; it needs a label column, a feature, and rows for at least"
+              + " one sample (%d).",
+          file(), rows, columns.size(), options.window());
+    }
+    return TableSamples.of(this, samples);
+  }
+
+  /** Limits the features to their declared ranges and categories. */
+  private void applySchema() {
+    options.schema().columns().keySet().stream()
+        .filter(title -> !all.containsKey(title) && !mapping().isDeclaredMissing(title))
+        .forEach(
+            title ->
+                notes.warnItem(
+                    "unknown-schema-columns",
+                    "The schema describes columns that the table lacks: %s.",
+                    title));
+    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    for (Column column : columns()) {
+      if (column.declared().filter(own -> own.kind().role == ColumnRole.VALUES).isEmpty()
+          || label.equals(Optional.of(column))) {
+        continue;
+      }
+      int changed =
+          column.role() == ColumnRole.VALUES
+              ? column.restrict(mapping().translation(column.name()))
+              : 0;
+      if (changed > 0) {
+        notes.add(
+            Diagnostic.warningOrInfo(
+                    changed > MANY_OUTSIDE * rows,
+                    "outside-schema",
+                    "Values outside the schema are clipped, or treated as 'other': %s.",
+                    Diagnostic.ITEMS)
+                .withItems(List.of(column.name() + " (" + Numbers.count(changed, "row") + ")")));
+      }
+    }
+  }
+
+  /** Brings the rows of each time series together, and returns their lengths. */
+  private List<Integer> series() {
+    IntStream files = IntStream.range(0, parts.size());
+    if (options.window() == 1 || columns.isEmpty()) {
+      return files.mapToObj(p -> end(p) - parts.get(p).start()).toList();
+    }
+    List<List<Integer>> series =
+        TimeSeries.in(
+            this,
+            files
+                .mapToObj(p -> IntStream.range(parts.get(p).start(), end(p)).boxed().toList())
+                .toList());
+    int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
+    allColumns().forEach(column -> column.reorder(order));
+    time = time.map(own -> own.reordered(order));
+    isReordered = !Arrays.equals(order, allRows());
+    lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
+    return series.stream().map(List::size).toList();
+  }
+
+  private void checkNamed(String option, List<String> names) {
+    for (String name : names) {
+      if (!all.containsKey(name)) {
+        throw new DataFormatException(
+            "%s: '%s' names a column %s, which %s lacks.%s",
+            options.fileFor(file()),
+            option,
+            name,
+            file(),
+            mapping().replaces(name)
+                ? " Use the column's name in the file, not the mapped one."
+                : "");
+      }
+    }
+  }
+}

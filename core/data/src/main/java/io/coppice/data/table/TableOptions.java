@@ -1,0 +1,327 @@
+package io.coppice.data.table;
+
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.format;
+
+import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.MissingValues;
+import io.coppice.data.Notation;
+import io.coppice.data.PlainYaml;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.constructor.SafeConstructor;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
+import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.reader.UnicodeReader;
+
+/**
+ * Options for tables, from {@value #FILE} beside them. So agents, demo and checks all use the same
+ * ones. Most are for files whose layout Coppice does not find out by itself.
+ *
+ * @param label name of the column with the classes
+ * @param predict "classes" or "number"; empty if the label decides
+ * @param ignore columns to leave out
+ * @param together a column that names people or things
+ * @param identifier a column that names each person in the same way in all exports, so that the
+ *     privacy budget can count per person. It also keeps rows together
+ * @param keep columns that are features, although they look like names, dates or row numbers
+ * @param window rows of a time series that make one sample; 1 if every row is one
+ * @param stride rows from one window to the next
+ * @param gaps cells that mean a missing value
+ * @param ranges limits that make classes of a label with numbers; in ascending order
+ * @param encoding of text files
+ * @param separator between cells
+ * @param decimal the decimal mark
+ * @param header whether the first line names the columns
+ * @param mapping from the keys that translate names
+ * @param schema what the owner states about single columns
+ * @param agreed the guesses of an earlier export; no key of the file
+ */
+public record TableOptions(
+    Optional<String> label,
+    Optional<String> predict,
+    List<String> ignore,
+    Optional<String> together,
+    Optional<String> identifier,
+    List<String> keep,
+    Integer window,
+    Integer stride,
+    List<String> gaps,
+    List<Double> ranges,
+    Optional<String> encoding,
+    Optional<String> separator,
+    Optional<String> decimal,
+    Optional<Boolean> header,
+    Mapping mapping,
+    TableSchema schema,
+    Optional<AgreedSchema> agreed) {
+
+  static final String FILE = "data.yaml";
+
+  private static final ObjectMapper MAPPER = new ObjectMapper().registerModule(new Jdk8Module());
+
+  static final TableOptions DEFAULTS = MAPPER.convertValue(Map.of(), TableOptions.class);
+
+  /** Jackson passes null for keys that the file lacks. */
+  public TableOptions {
+    mapping = Objects.requireNonNullElse(mapping, new Mapping(Path.of(FILE), false));
+    schema = Objects.requireNonNullElse(schema, TableSchema.NONE);
+    ignore = all(ignore);
+    checkArgument(
+        identifier.isEmpty() || together.isEmpty() || together.equals(identifier),
+        "identifier names people already; leave together out.");
+    together = identifier.isPresent() ? identifier : together;
+    keep = all(keep);
+    gaps = all(gaps);
+    ranges = all(ranges);
+    window = Objects.requireNonNullElse(window, 1);
+    stride = Objects.requireNonNullElse(stride, window);
+    separator = separator.map(mark -> mark.equals("tab") ? "\t" : mark);
+    checkArgument(window >= 1 && stride >= 1, "window and stride must be at least 1.");
+    checkArgument(
+        ranges.equals(ranges.stream().sorted().distinct().toList()),
+        "ranges must be in ascending order.");
+    checkArgument(
+        separator.orElse(",").length() == 1,
+        "separator must be a single character or the word tab.");
+    checkArgument(decimal.orElse(".").matches("[.,]"), "decimal must be \".\" or \",\".");
+    checkArgument(
+        predict.orElse("number").matches("classes|number"), "predict must be classes or number.");
+    String charset = encoding.orElse("UTF-8");
+    checkArgument(
+        Charset.forName(charset, null) != null,
+        "There is no encoding %s; write UTF-8, Windows-1252 or UTF-16.",
+        charset);
+  }
+
+  private static <T> List<T> all(List<T> items) {
+    return items == null ? List.of() : items.stream().filter(Objects::nonNull).toList();
+  }
+
+  /** A file's path from the directory of these options. */
+  Path relative(Path table) {
+    Path own = mapping.file().toAbsolutePath().getParent().relativize(table.toAbsolutePath());
+    return own.startsWith("..") ? table.getFileName() : own;
+  }
+
+  /** Where the options of a table's file belong: beside it, or above its partition folders. */
+  Path fileFor(Path table) {
+    return relative(table).getNameCount() > 1 ? mapping.file() : table.resolveSibling(FILE);
+  }
+
+  MissingValues missingValues(String title) {
+    return MissingValues.with(
+        Stream.concat(
+                gaps.stream(),
+                schema.column(title).stream().flatMap(column -> column.gaps().stream()))
+            .toList());
+  }
+
+  /** The agreed guesses about a column, unless the owner has changed its options since. */
+  Optional<AgreedSchema.Guess> guess(String title) {
+    return agreed
+        .map(earlier -> earlier.columns().get(title))
+        .filter(guess -> guess.options().equals(about(title)));
+  }
+
+  /**
+   * The options that guesses about a column depend on. Partners store this text, so it must stay.
+   */
+  String about(String title) {
+    return List.of(
+            keep.contains(title),
+            groupsBy(title),
+            schema.column(title).map(column -> column.kind().toString()).orElse(""),
+            decimal.orElse(""),
+            gaps,
+            mapping.words(title))
+        .toString();
+  }
+
+  /** Whether {@link #together} names this column. */
+  boolean groupsBy(String title) {
+    return together.equals(Optional.of(title));
+  }
+
+  /** Whether the owner has written anything about a column. */
+  boolean mentions(String title) {
+    return keep.contains(title)
+        || ignore.contains(title)
+        || groupsBy(title)
+        || schema.column(title).isPresent()
+        || !mapping.name(title).equals(title);
+  }
+
+  Optional<Notation> notation() {
+    return decimal.map(mark -> mark.equals(".") ? Notation.POINT : Notation.COMMA);
+  }
+
+  /**
+   * Reads the options in a directory; the defaults if there are none.
+   *
+   * @param label a column with the classes that somebody has chosen; it counts more
+   * @throws DataFormatException if the file is malformed
+   */
+  public static TableOptions in(Path directory, Optional<String> label) {
+    return read(directory.resolve(FILE), label);
+  }
+
+  /** As {@link #in}, for a file of any name. */
+  public static TableOptions read(Path file, Optional<String> label) {
+    try (InputStream in =
+        Files.exists(file) ? Files.newInputStream(file) : InputStream.nullInputStream()) {
+      Node document = new Yaml(PlainYaml.options()).compose(new UnicodeReader(in));
+      TableSchema schema =
+          document instanceof MappingNode keys
+              ? TableSchema.takeFrom(keys, file)
+              : TableSchema.NONE;
+      Mapping mapping =
+          document instanceof MappingNode keys
+              ? Mapping.takeFrom(keys, file)
+              : new Mapping(file, false);
+      Object content = document == null ? null : new Values().of(document);
+      ObjectNode entries =
+          MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
+      if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's file
+        entries.retain("together", "identifier", "keep", "ignore");
+      }
+      label.ifPresent(name -> entries.put("label", name));
+      return MAPPER
+          .readValue(Notation.composed(entries.toString()), TableOptions.class)
+          .with(mapping, schema, Optional.empty());
+    } catch (DataFormatException e) {
+      throw e;
+    } catch (JsonMappingException e) {
+      throw new DataFormatException(e, "%s: %s", file, problem(e));
+    } catch (YAMLException e) {
+      String line =
+          e instanceof MarkedYAMLException at ? ":" + (at.getProblemMark().getLine() + 1) : "";
+      throw new DataFormatException(
+          e, "%s%s cannot be read as YAML: %s.", file, line, PlainYaml.problem(e));
+    } catch (IOException e) {
+      throw DataFormatException.unreadable(file.toString(), e);
+    } catch (IllegalArgumentException e) {
+      throw new DataFormatException(e, "%s must hold options, such as 'label: species'.", file);
+    }
+  }
+
+  /** Builds the values of a document that is already parsed. */
+  private static final class Values extends SafeConstructor {
+    Values() {
+      super(PlainYaml.options());
+    }
+
+    Object of(Node document) {
+      return constructDocument(document);
+    }
+  }
+
+  /** The same options, for a later export of a table whose owner has agreed. */
+  public TableOptions readingBy(Optional<AgreedSchema> earlier) {
+    return with(mapping, schema, earlier);
+  }
+
+  private TableOptions with(Mapping names, TableSchema columns, Optional<AgreedSchema> earlier) {
+    return new TableOptions(
+        label,
+        predict,
+        ignore,
+        together,
+        identifier,
+        keep,
+        window,
+        stride,
+        gaps,
+        ranges,
+        encoding,
+        separator,
+        decimal,
+        header,
+        names,
+        columns,
+        earlier);
+  }
+
+  /** Whether a directory has a mapping. Other tools have files of the same name. */
+  public static boolean hasMapping(Path directory) {
+    try {
+      return !in(directory, Optional.empty()).mapping.isEmpty();
+    } catch (DataFormatException _) {
+      return false;
+    }
+  }
+
+  /**
+   * The options for new rows in a directory. The model chooses the columns, and each row ends a
+   * window.
+   *
+   * @param trainedOn file or directory whose options say what cells mean, unless the new rows have
+   *     their own. Its mapping always counts, and theirs adds to it
+   * @throws DataFormatException if a file is malformed
+   */
+  public static TableOptions toPredict(Path directory, int window, Optional<Path> trainedOn) {
+    TableOptions own = in(directory, Optional.empty());
+    TableOptions trained =
+        trainedOn
+            .map(path -> Files.isDirectory(path) ? path : path.toAbsolutePath().getParent())
+            .map(folder -> in(folder, Optional.empty()))
+            .orElse(own);
+    boolean hasFile = Files.exists(directory.resolve(FILE));
+    boolean onlyMaps =
+        !own.mapping.isEmpty()
+            && own.equals(DEFAULTS.with(own.mapping, TableSchema.NONE, Optional.empty()));
+    TableOptions cells = hasFile && !onlyMaps ? own : trained;
+    Mapping mapping =
+        trained.mapping.forNewRows(own.mapping, (hasFile ? own : trained).mapping.file());
+    return new TableOptions(
+        cells.label,
+        cells.predict,
+        Stream.concat(trained.ignore.stream(), own.ignore.stream())
+            .filter(mapping::replaces)
+            .toList(),
+        window > 1 ? cells.together : own.together,
+        Optional.empty(),
+        window > 1 ? cells.keep : List.of(),
+        window,
+        1,
+        cells.gaps,
+        cells.ranges,
+        own.encoding,
+        own.separator,
+        own.decimal,
+        own.header,
+        mapping,
+        cells.schema,
+        Optional.empty());
+  }
+
+  private static String problem(JsonMappingException wrong) {
+    if (wrong.getPath().isEmpty()) { // from the constructor
+      return wrong.getCause().getMessage();
+    }
+    String key = wrong.getPath().getFirst().getFieldName();
+    return wrong instanceof UnrecognizedPropertyException || key.matches("mapping|agreed")
+        ? format(
+            "There is no option %s; choose from label, ignore, together, identifier, keep, window,"
+                + " stride, gaps, predict, ranges, encoding, separator, decimal, header, columns,"
+                + " words, classes, missing, schema, origin.",
+            key)
+        : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
+  }
+}

@@ -1,0 +1,324 @@
+package io.coppice.data.table;
+
+import io.coppice.common.random.SplitMix64;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.Labels;
+import io.coppice.data.MissingValues;
+import io.coppice.data.Notes;
+import io.coppice.data.SampleGroups;
+import io.coppice.data.Samples;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.function.IntToLongFunction;
+import java.util.stream.IntStream;
+
+/**
+ * Samples of a table before their preparation. A sample is {@code length} rows from its start on,
+ * so windows may overlap and take no further memory.
+ *
+ * @param classes the column with the classes
+ * @param dividing a column that divides the data among agents, so it is no feature
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record TableSamples(
+    Table table, ClassColumn classes, Optional<Column> dividing, int[] starts, int length)
+    implements Samples {
+
+  /** The rows behind data that no run has prepared yet; empty for images and arrays. */
+  public static Optional<TableSamples> of(Dataset data) {
+    return data.samples() instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
+  }
+
+  /** The samples with the classes that the table itself suggests. */
+  static Dataset of(Table table, int[] starts) {
+    ClassColumn classes = ClassColumn.of(table, Optional.empty());
+    OutlierCheck.note(table, classes);
+    return new TableSamples(table, classes, Optional.empty(), starts, table.options().window())
+        .labelled(Optional.empty());
+  }
+
+  /**
+   * The same rows with the classes in another column.
+   *
+   * @param areNumbers whether a run predicts a number; empty if the values decide
+   */
+  Dataset labelled(ClassColumn column, Optional<Boolean> areNumbers) {
+    return new TableSamples(table, column, dividing, starts, length).labelled(areNumbers);
+  }
+
+  private Dataset labelled(Optional<Boolean> areNumbers) {
+    if (columns().isEmpty()) {
+      throw new DataFormatException(ClassColumn.onlyOne(table));
+    }
+    int[] rows = IntStream.of(starts).map(start -> start + length - 1).toArray();
+    Labels labels = classes.labels(table, rows, areNumbers);
+    Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
+    // No mapping may turn a person into a new one.
+    List<Column> values = values();
+    List<String> titles = values.stream().map(Column::title).toList();
+    SampleGroups people =
+        new NamedPeople(
+            rows,
+            sample -> content(sample, values, titles),
+            Optional.of(table),
+            table.names(classes));
+    return new Dataset(shape, this, labels, people).noting(table.notes().list());
+  }
+
+  /**
+   * The label column of a private run. It also checks the run's features.
+   *
+   * @param rows one of each person
+   * @throws DataFormatException if the run reads a column that names people, or one twice, or
+   *     leaves the label to a guess
+   */
+  Column privateLabel(DataSpec spec, int[] rows) {
+    Column label =
+        ClassColumn.byTitle(table, spec.label())
+            .orElseThrow(
+                () ->
+                    new DataFormatException(
+                        "%s has no label column %s; name yours with 'label: COLUMN' in %s.",
+                        table.file(), spec.label().orElse("label"), TableOptions.FILE));
+    List<Column> read = new ArrayList<>();
+    spec.columns().forEach(feature -> table.find(feature.name()).ifPresent(read::add));
+    if (table.options().label().isEmpty()) { // otherwise the owner has chosen it
+      read.add(label);
+    }
+    Set<Column> seen = new HashSet<>();
+    for (Column column : read) {
+      if ((column.role() == ColumnRole.PEOPLE && column.isMostlyFilled(rows))
+          || column.role() == ColumnRole.TOGETHER) {
+        throw new DataFormatException(
+            "%s: %s identifies people, so no private run may read it. If it does not, add 'keep:"
+                + " [%2$s]' to %s.",
+            table.file(), column.name(), TableOptions.FILE);
+      }
+      if (!seen.add(column)) { // two readings could differ in a single row
+        throw new DataFormatException(
+            "The run reads %s twice; a private run may read it once.", column.name());
+      }
+    }
+    return label;
+  }
+
+  private List<Column> values() {
+    return table.columns().stream()
+        .filter(c -> c.role() == ColumnRole.VALUES && table.isInFile(c))
+        .map(Column::original)
+        .toList();
+  }
+
+  /** The titles of the columns that describe a row, without its label. */
+  List<String> featureTitles() {
+    Optional<String> label = classes.column().map(Column::title);
+    return values().stream()
+        .map(Column::title)
+        .filter(title -> !label.equals(Optional.of(title)))
+        .toList();
+  }
+
+  /** The row that has a sample's label. */
+  int lastRow(int sample) {
+    return starts[sample] + length - 1;
+  }
+
+  /** A sum, so that the order of the columns does not matter. */
+  private long content(int sample, List<Column> columns, List<String> names) {
+    long hash = 0;
+    for (int c = 0; c < columns.size(); c++) {
+      for (int i = 0; i < length; i++) {
+        hash +=
+            SplitMix64.seed(names.get(c).hashCode(), i, columns.get(c).hash(starts[sample] + i));
+      }
+    }
+    return hash;
+  }
+
+  /** What the files call these columns. Those that are declared missing are left out. */
+  public List<String> titles(List<String> names) {
+    return names.stream().map(table::column).filter(table::isInFile).map(Column::title).toList();
+  }
+
+  /**
+   * A hash of each sample that does not depend on how columns are renamed.
+   *
+   * @param titles from {@link #titles}, also of an earlier export
+   * @param isMapped whether mapped words count, or those of the files
+   * @throws DataFormatException if a column is missing
+   */
+  public IntToLongFunction hashes(List<String> titles, boolean isMapped) {
+    List<Column> read =
+        titles.stream().map(table::inFile).map(c -> isMapped ? c : c.original()).toList();
+    return sample -> content(sample, read, titles);
+  }
+
+  public boolean has(String column) {
+    return table.find(column).isPresent();
+  }
+
+  /** Whether a mapping translates words or classes. */
+  public boolean hasMappedWords() {
+    return table.columns().stream().anyMatch(column -> column.original() != column);
+  }
+
+  /** The titles of the columns that the owner ignores. */
+  public List<String> hidden() {
+    return table.options().ignore();
+  }
+
+  /**
+   * A column that a run needs.
+   *
+   * @param all the run's columns
+   * @throws DataFormatException if the table lacks it; the message shows how to map it
+   */
+  Column needed(Feature feature, List<Feature> all) {
+    return table
+        .find(feature.name())
+        .orElseThrow(
+            () ->
+                new DataFormatException(
+                    "%s has no column %s, which the run needs; it has %s.%s",
+                    table.file(),
+                    feature.name(),
+                    DataSpec.listed(features()),
+                    MappingAdvice.forColumns(this, all)));
+  }
+
+  @Override
+  public String adviceOnClasses(DataSpec spec) {
+    return MappingAdvice.forClasses(this, spec);
+  }
+
+  private List<Column> columns() {
+    return table.columns().stream()
+        .filter(column -> !classes.column().equals(Optional.of(column)))
+        .filter(column -> !dividing.equals(Optional.of(column)))
+        .toList();
+  }
+
+  @Override
+  public void copy(int sample, float[] target, int offset) {
+    int to = offset;
+    for (Column column : columns()) {
+      for (int row = starts[sample]; row < starts[sample] + length; row++) {
+        target[to++] = column.number(row);
+      }
+    }
+  }
+
+  @Override
+  public List<String> features() {
+    return columns().stream().map(Column::name).toList();
+  }
+
+  @Override
+  public Optional<Samples> without(String column) {
+    return Optional.of(
+        new TableSamples(table, classes, Optional.of(table.column(column)), starts, length));
+  }
+
+  @Override
+  public BitSet leftOutRows() {
+    return length == 1 ? (BitSet) table.leftOut().clone() : new BitSet();
+  }
+
+  @Override
+  public OptionalLong hash(int sample, List<String> columns) {
+    List<Column> read = columns.stream().map(table::column).toList();
+    return OptionalLong.of(content(sample, read, read.stream().map(Column::name).toList()));
+  }
+
+  @Override
+  public Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
+    return Optional.of(
+        labelled(label.isEmpty() ? classes : ClassColumn.of(table, label), Optional.of(isNumber)));
+  }
+
+  @Override
+  public IntFunction<String> privateLabels(Dataset data, DataSpec spec) {
+    Column label = privateLabel(spec, firstRows(data));
+    IntPredicate isGap = hasLabelGap(spec);
+    return i ->
+        isGap.test(i) ? "" : ClassColumn.name(table, label, lastRow(i), spec.target().isPresent());
+  }
+
+  @Override
+  public IntPredicate hasLabelGap(DataSpec spec) {
+    Optional<Column> found = ClassColumn.byTitle(table, spec.label());
+    if (found.isEmpty() || spec.labelGaps().isEmpty()) {
+      return _ -> false;
+    }
+    Column label = found.get();
+    MissingValues gaps = MissingValues.with(spec.labelGaps());
+    return i ->
+        gaps.contain(label.hasWords() ? label.text(lastRow(i)) : "", label.number(lastRow(i)));
+  }
+
+  @Override
+  public Samples asInputs(List<Feature> columns, Notes warnings) {
+    Samples inputs = TableInputs.of(this, columns);
+    SchemaSkew.of(table, columns).forEach(warnings::add);
+    return inputs;
+  }
+
+  @Override
+  public DataSpec propose(Dataset data, List<String> names, Notes notes) {
+    Dataset labelled = data.labelled();
+    return new TableReview(this, labelled, data.grouping(), notes)
+        .propose()
+        .with(names, labelled.shares(names));
+  }
+
+  /** A row for each of the {@link Dataset#sources} of a view. */
+  int[] firstRows(Dataset data) {
+    return Arrays.stream(data.sources())
+        .distinct()
+        .mapToInt(i -> lastRow(data.position((int) i)))
+        .toArray();
+  }
+
+  /** The title of the label's column, if it is known. */
+  public Optional<String> label() {
+    return classes.column().map(Column::name);
+  }
+
+  /** Whether a column that is of no use here may have values elsewhere, and names nobody. */
+  public boolean mayHelpElsewhere(String column) {
+    return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.isLikelyName(column);
+  }
+
+  @Override
+  public List<String> gaps(String column) {
+    return table.column(column).missingValues().listed();
+  }
+
+  /** Whether nobody has chosen the label. */
+  public boolean isLabelGuessed() {
+    return table.options().label().isEmpty();
+  }
+
+  /** A competition's test data lack the column with the classes, which tells the column. */
+  public static Dataset withLabelMissingIn(Dataset test, Dataset train) {
+    return of(train)
+        .flatMap(
+            rows ->
+                of(test)
+                    .flatMap(others -> ClassColumn.missingIn(others.table, rows.table))
+                    .map(column -> rows.labelled(column, Optional.empty())))
+        .map(train::relabelled)
+        .orElse(train);
+  }
+}

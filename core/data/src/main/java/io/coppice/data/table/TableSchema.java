@@ -1,0 +1,125 @@
+package io.coppice.data.table;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Notation;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.NodeTuple;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
+
+/**
+ * The keys {@code schema} and {@code origin} of {@value TableOptions#FILE}. Nothing that they state
+ * is guessed.
+ *
+ * @param columns by their title in the file, in the order of a model's inputs
+ * @param isFromRows whether ranges and categories were taken from real rows
+ */
+record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
+
+  static final TableSchema NONE = new TableSchema(Map.of(), false);
+
+  private static final String FORM =
+      "write a column like 'age: {kind: number, range: [0, 120], gaps: [999]}' or 'sex: {kind: category, values: [f, m]}'.";
+
+  Optional<ColumnSchema> column(String title) {
+    return Optional.ofNullable(columns.get(title));
+  }
+
+  /**
+   * Takes its keys out of a YAML document. As in a {@link Mapping}, they may repeat, and values
+   * stay text.
+   */
+  static TableSchema takeFrom(MappingNode document, Path file) {
+    Map<String, ColumnSchema> columns = new LinkedHashMap<>();
+    boolean isFromRows = false;
+    for (NodeTuple entry : List.copyOf(document.getValue())) {
+      String key = entry.getKeyNode() instanceof ScalarNode name ? name.getValue() : "";
+      if (key.equals("origin")) {
+        isFromRows |= read(file, entry, TableSchema::namesRows);
+      } else if (key.equals("schema")) {
+        for (NodeTuple line : read(file, entry, TableSchema::entries)) {
+          String title = read(file, line, _ -> newTitle(line, columns));
+          columns.put(title, read(file, line, TableSchema::parseColumn));
+        }
+      } else {
+        continue;
+      }
+      document.getValue().remove(entry);
+    }
+    return new TableSchema(columns, isFromRows);
+  }
+
+  /** Parses the value of an entry, and adds its place to a mistake. */
+  private static <T> T read(Path file, NodeTuple entry, Function<Node, T> parser) {
+    try {
+      return parser.apply(entry.getValueNode());
+    } catch (IllegalArgumentException e) {
+      Node key = entry.getKeyNode();
+      throw new DataFormatException(
+          e,
+          "%s:%d: %s: %s",
+          file,
+          key.getStartMark().getLine() + 1,
+          key instanceof ScalarNode name ? name.getValue() : "schema",
+          e.getMessage());
+    }
+  }
+
+  private static boolean namesRows(Node origin) {
+    checkArgument(
+        origin instanceof ScalarNode word && word.getValue().matches("rows|public"),
+        "it must be rows or public.");
+    return text(origin).equals("rows");
+  }
+
+  private static String newTitle(NodeTuple line, Map<String, ColumnSchema> known) {
+    String title = text(line.getKeyNode());
+    checkArgument(!known.containsKey(title), "the column occurs twice; keep one line.");
+    return title;
+  }
+
+  private static ColumnSchema parseColumn(Node node) {
+    Map<String, List<String>> parts = new HashMap<>();
+    if (node instanceof ScalarNode) {
+      parts.put("kind", texts(node));
+    } else {
+      for (NodeTuple part : entries(node)) {
+        String key = text(part.getKeyNode());
+        checkArgument(key.matches("kind|range|values|gaps") && !parts.containsKey(key), FORM);
+        parts.put(key, texts(part.getValueNode()));
+      }
+    }
+    return new ColumnSchema(
+        ColumnSchema.Kind.named(String.join(" ", parts.getOrDefault("kind", List.of()))),
+        parts.getOrDefault("range", List.of()).stream().map(Notation.POINT::exact).toList(),
+        parts.getOrDefault("values", List.of()).stream()
+            .map(word -> Column.plain(word, Notation.POINT.number(word)))
+            .toList(),
+        parts.getOrDefault("gaps", List.of()));
+  }
+
+  private static List<NodeTuple> entries(Node node) {
+    checkArgument(node instanceof MappingNode, FORM);
+    return ((MappingNode) node).getValue();
+  }
+
+  private static List<String> texts(Node node) {
+    return (node instanceof SequenceNode list ? list.getValue() : List.of(node))
+        .stream().map(TableSchema::text).toList();
+  }
+
+  private static String text(Node node) {
+    checkArgument(node instanceof ScalarNode scalar && !scalar.getValue().isBlank(), FORM);
+    return Notation.composed(((ScalarNode) node).getValue().strip());
+  }
+}

@@ -1,0 +1,173 @@
+package io.coppice.data.table;
+
+import static io.coppice.common.Preconditions.format;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Finds the rows that may share a window: those of one file and one person or machine, from early
+ * to late.
+ */
+final class TimeSeries {
+
+  /** A log may repeat this share of its times by accident. */
+  private static final double FEW_REPEATS = 0.1;
+
+  private final Table table;
+  private final int window;
+  private List<List<Integer>> series;
+
+  private TimeSeries(Table table, List<List<Integer>> files) {
+    this.table = table;
+    this.window = table.options().window();
+    this.series = files;
+  }
+
+  /** The rows of each series, file by file. What it did goes to the table's notes. */
+  static List<List<Integer>> in(Table table, List<List<Integer>> files) {
+    return new TimeSeries(table, files).find();
+  }
+
+  private List<List<Integer>> find() {
+    ClassColumn label = ClassColumn.of(table, Optional.empty());
+    List<Column> names = table.names(label);
+    // People first. Otherwise one person's rows would shift the windows of all others.
+    Stream.concat(table.person(names).stream(), names.reversed().stream())
+        .filter(column -> column.role() == ColumnRole.TOGETHER || areLong(by(column)))
+        .findFirst()
+        .ifPresent(this::divideBy);
+    table
+        .time()
+        .ifPresent(
+            time -> {
+              separateSimultaneous(time, names, label);
+              order(time);
+            });
+    table
+        .notes()
+        .warnIf(
+            tooShort(series) > 0,
+            "short-series",
+            "Skipped %,d of %,d time series, because they are shorter than a window.",
+            tooShort(series),
+            series.size());
+    return series;
+  }
+
+  private List<List<Integer>> by(Column column) {
+    return series.stream()
+        .flatMap(
+            rows ->
+                rows.stream()
+                    .collect(
+                        Collectors.groupingBy(
+                            column::word, LinkedHashMap::new, Collectors.toList()))
+                    .values()
+                    .stream())
+        .toList();
+  }
+
+  private void divideBy(Column column) {
+    int before = series.size();
+    series = by(column);
+    table.notes().addIf(series.size() > before, "Each window has rows of one %s.", column.name());
+  }
+
+  private long tooShort(List<List<Integer>> parts) {
+    return parts.stream().filter(rows -> rows.size() < window).count();
+  }
+
+  /** If not, they are events, not series. */
+  private boolean areLong(List<List<Integer>> parts) {
+    return 2 * tooShort(parts) <= parts.size();
+  }
+
+  private static boolean repeatTimes(TimeColumn time, List<List<Integer>> parts) {
+    return parts.stream().mapToLong(time::repeats).sum()
+        > FEW_REPEATS * parts.stream().mapToInt(List::size).sum();
+  }
+
+  /** Words that tell rows of the same moment apart name machines, whatever their title is. */
+  private void separateSimultaneous(TimeColumn time, List<Column> names, ClassColumn label) {
+    // Counts series, so that one person with many rows does not change the windows of others.
+    if (2 * series.stream().filter(rows -> repeatTimes(time, List.of(rows))).count()
+        <= series.size()) {
+      return;
+    }
+    Stream<Column> words =
+        table.columns().stream()
+            .filter(
+                column ->
+                    column.hasWords()
+                        && (ColumnRole.mayName(column.title())
+                            || !(column.isNumber() || time.hasOnlyDays())))
+            .filter(
+                column ->
+                    column.role() == ColumnRole.VALUES && column != label.column().orElse(null));
+    Stream.concat(names.stream(), words)
+        .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
+        .findFirst()
+        .ifPresent(this::divideBy);
+  }
+
+  private void order(TimeColumn time) {
+    List<List<Integer>> ordered = new ArrayList<>();
+    Set<String> told = new LinkedHashSet<>();
+    for (List<Integer> rows : series) {
+      List<List<Integer>> parts = ordered(rows, time);
+      ordered.addAll(parts);
+      if (!parts.equals(List.of(rows))) {
+        told.add(
+            format(
+                parts.size() == 1
+                    ? "%s: The rows are sorted by %s before windows are cut."
+                    : "%s: %s jumps back in places, so a new time series begins at each.",
+                table.file(rows.getFirst()),
+                time.column().name()));
+      }
+    }
+    series = ordered;
+    told.forEach(table.notes()::add);
+    table
+        .notes()
+        .warnIf(
+            repeatTimes(time, series),
+            "repeated-times",
+            "Some rows have the same %s, and keep their order. If they come from different machines,"
+                + " add 'together: COLUMN' to data.yaml.",
+            time.column().name());
+  }
+
+  /** Sorting would mix recordings that have the same times, so these become several series. */
+  private List<List<Integer>> ordered(List<Integer> found, TimeColumn time) {
+    List<Integer> rows =
+        2 * (rising(found, time).size() - 1) >= found.size() ? found.reversed() : found;
+    List<List<Integer>> parts = rising(rows, time);
+    if (!time.isAbsolute() || (repeatTimes(time, List.of(rows)) && areLong(parts))) {
+      return parts;
+    }
+    return List.of(rows.stream().sorted(Comparator.comparing(row -> time.times()[row])).toList());
+  }
+
+  /** Cuts rows wherever the time goes back. */
+  private static List<List<Integer>> rising(List<Integer> rows, TimeColumn time) {
+    List<List<Integer>> parts = new ArrayList<>();
+    int start = 0;
+    for (int i = 1; i < rows.size(); i++) {
+      if (time.times()[rows.get(i)] < time.times()[rows.get(i - 1)]) {
+        parts.add(rows.subList(start, i));
+        start = i;
+      }
+    }
+    parts.add(rows.subList(start, rows.size()));
+    return parts;
+  }
+}

@@ -1,2 +1,0 @@
-/** Divides a data set among agents. Samples that belong together stay together. */
-package io.coppice.learning.data.partition;

@@ -1,0 +1,35 @@
+package io.coppice.engine;
+
+import java.util.BitSet;
+import java.util.stream.IntStream;
+
+/** Copies between a layer's weights and a list of the active ones. */
+final class ActiveWeights {
+
+  private ActiveWeights() {}
+
+  /** Indices of the active weights, ascending. All weights if {@code active} is null. */
+  static int[] indices(BitSet active, int size) {
+    return active == null ? IntStream.range(0, size).toArray() : active.stream().toArray();
+  }
+
+  static void gather(float[] parameters, int offset, int[] indices, float[] values) {
+    for (int k = 0; k < indices.length; k++) {
+      values[k] = parameters[offset + indices[k]];
+    }
+  }
+
+  static void scatter(float[] values, int[] indices, float[] parameters, int offset) {
+    for (int k = 0; k < indices.length; k++) {
+      parameters[offset + indices[k]] = values[k];
+    }
+  }
+
+  /** A step of SGD on the active weights. */
+  static void step(float[] values, float[] gradient, TrainingStep step) {
+    float rate = step.learningRate();
+    for (int k = 0; k < values.length; k++) {
+      values[k] -= rate * gradient[k];
+    }
+  }
+}

@@ -1,0 +1,87 @@
+package io.coppice.engine;
+
+import io.coppice.engine.nn.LayerSpec;
+import java.util.Arrays;
+
+/** The mean of any windows. */
+final class AveragePoolLayer extends Layer {
+
+  private final LayerSpec.AveragePool spec;
+
+  AveragePoolLayer(LayerSpec.AveragePool spec, FeatureMaps in, FeatureMaps out) {
+    super(in, out);
+    this.spec = spec;
+  }
+
+  /** What is done with an output pixel and one of the pixels in its window. */
+  private interface Visitor {
+
+    /**
+     * @param share of the pixel in the mean
+     */
+    void visit(int channel, int y, int x, int row, int column, float share);
+  }
+
+  private void visit(Visitor visitor) {
+    for (int c = 0; c < out().shape().channels(); c++) {
+      for (int y = 0; y < out().shape().height(); y++) {
+        for (int x = 0; x < out().shape().width(); x++) {
+          visit(visitor, c, y, x);
+        }
+      }
+    }
+  }
+
+  private void visit(Visitor visitor, int c, int y, int x) {
+    int top = spec.rows().first(y);
+    int bottom = spec.rows().end(y, in().shape().height());
+    int left = spec.columns().first(x);
+    int right = spec.columns().end(x, in().shape().width());
+    int rowStep = spec.rows().dilation();
+    int columnStep = spec.columns().dilation();
+    int pixels =
+        spec.countPadding()
+            ? spec.rows().size() * spec.columns().size()
+            : Math.ceilDiv(bottom - top, rowStep) * Math.ceilDiv(right - left, columnStep);
+    for (int row = top; row < bottom; row += rowStep) {
+      for (int column = left; column < right; column += columnStep) {
+        visitor.visit(c, y, x, row, column, 1f / pixels);
+      }
+    }
+  }
+
+  @Override
+  void forward(boolean training) {
+    FeatureMaps in = in();
+    FeatureMaps out = out();
+    int batch = in.batch();
+    Arrays.fill(out.values(), 0f);
+    visit(
+        (c, y, x, row, column, share) -> {
+          int p = in.row(c, row) + column * batch;
+          int q = out.row(c, y) + x * batch;
+          for (int n = 0; n < batch; n++) {
+            out.values()[q + n] += share * in.values()[p + n];
+          }
+        });
+  }
+
+  @Override
+  void backward(TrainingStep step) {
+    FeatureMaps to = inGradient();
+    if (to == null) {
+      return;
+    }
+    FeatureMaps by = outGradient();
+    int batch = to.batch();
+    Arrays.fill(to.values(), 0f);
+    visit(
+        (c, y, x, row, column, share) -> {
+          int p = to.row(c, row) + column * batch;
+          int q = by.row(c, y) + x * batch;
+          for (int n = 0; n < batch; n++) {
+            to.values()[p + n] += share * by.values()[q + n];
+          }
+        });
+  }
+}

@@ -1,0 +1,162 @@
+package io.coppice.engine;
+
+import io.coppice.engine.kernels.Kernels;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.ActivationFunction;
+import io.coppice.engine.nn.Axis;
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Shape;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * Turns specified layers into layers that compute, and converts the maps between them where needed.
+ */
+record ChainBuilder(
+    Supplier<Kernels> kernels,
+    KernelPolicy policy,
+    ParameterLayout layout,
+    int samples,
+    boolean training) {
+
+  private static final LayerSpec.MaxPool TWO_BY_TWO = new LayerSpec.MaxPool(2);
+
+  /** The whole network with its input. */
+  LayerChain build(LayerStack stack) {
+    FeatureMaps in = inputForm(stack.layers(), 0).create(stack.input(), samples);
+    return build(stack, in);
+  }
+
+  /**
+   * The form in which a layer gets its input. {@link Form#ROUNDED} if any will do, or after the
+   * last layer.
+   */
+  private Form inputForm(List<LayerSpec> layers, int index) {
+    return index == layers.size()
+        ? Form.ROUNDED
+        : wantedForm(layers.get(index)).orElse(Form.ROUNDED);
+  }
+
+  /** The form in which a layer needs its input. Empty if any will do. */
+  private Optional<Form> wantedForm(LayerSpec layer) {
+    return switch (layer) {
+      case LayerSpec.Convolution spec when takesWholeMaps(spec) -> Optional.of(Form.TIGHT);
+      case LayerSpec.Convolution spec -> Optional.of(inputForm(spec.rows(), spec.columns()));
+      case LayerSpec.DepthwiseConvolution spec ->
+          Optional.of(inputForm(spec.rows(), spec.columns()));
+      case LayerSpec.Linear _, LayerSpec.Flatten _ -> Optional.of(Form.TIGHT);
+      case LayerSpec.Branching spec ->
+          spec.branches().stream().map(branch -> inputForm(branch, 0)).reduce(Form::with);
+      default -> Optional.empty();
+    };
+  }
+
+  /**
+   * Whether a layer is a pointwise convolution that takes each map as one run. Rows of a single
+   * sample may be shorter than a vector. Gradients need room after every row.
+   */
+  private boolean takesWholeMaps(LayerSpec layer) {
+    return !training && layer instanceof LayerSpec.Convolution spec && spec.isPointwise();
+  }
+
+  private static Form inputForm(Axis rows, Axis columns) {
+    return Form.padded(new Window(1, 1, rows, columns, false).margin());
+  }
+
+  private LayerChain build(LayerStack stack, FeatureMaps in) {
+    List<Layer> chain = new ArrayList<>();
+    FeatureMaps current = in;
+    List<LayerSpec> specs = stack.layers();
+    for (int i = 0; i < specs.size(); i++) {
+      LayerSpec spec = specs.get(i);
+      Optional<Form> wanted = wantedForm(spec);
+      if (wanted.isPresent() && !wanted.get().isServedBy(current)) {
+        chain.add(new CopyLayer(current, wanted.get().create(current.shape(), samples)));
+        current = chain.getLast().out();
+      }
+      if (spec instanceof LayerSpec.Flatten) {
+        current = current.flattened();
+        continue;
+      }
+      boolean rectified =
+          spec instanceof LayerSpec.Relu
+              && i + 1 < specs.size()
+              && specs.get(i + 1).equals(TWO_BY_TWO);
+      if (rectified) {
+        i++;
+      }
+      Form form =
+          switch (spec) {
+            case LayerSpec.Linear _ -> Form.TIGHT;
+            case LayerSpec.Weighted _ -> Form.ROUNDED.inStepWith(current);
+            default -> inputForm(specs, i + 1);
+          };
+      FeatureMaps out =
+          takesWholeMaps(spec)
+              ? FeatureMaps.oneRunEach(stack.output(i), samples)
+              : form.create(stack.output(i), samples);
+      chain.add(
+          rectified ? new MaxPool2Layer(kernels, current, out, true) : layer(spec, current, out));
+      current = out;
+    }
+    return new LayerChain(in, chain, current);
+  }
+
+  private Layer layer(LayerSpec spec, FeatureMaps in, FeatureMaps out) {
+    return switch (spec) {
+      case LayerSpec.Convolution own -> convolution(own, in, out, own.rows(), own.columns());
+      case LayerSpec.DepthwiseConvolution own ->
+          convolution(own, in, out, own.rows(), own.columns());
+      case LayerSpec.Linear own -> new LinearLayer(this, own, in, out);
+      case LayerSpec.BatchNorm own ->
+          new BatchNormLayer(own, in, out, tensor(own.name(), Role.WEIGHT).offset());
+      case LayerSpec.LayerNorm own ->
+          new SampleNormLayer(in, out, tensor(own.name(), Role.WEIGHT), 1, own.epsilon());
+      case LayerSpec.GroupNorm own ->
+          new SampleNormLayer(
+              in, out, tensor(own.name(), Role.WEIGHT), own.groups(), own.epsilon());
+      case LayerSpec.Scaling own -> new ScalingLayer(own, in, out);
+      case LayerSpec.Activation own when own.curve() == ActivationFunction.CLIP ->
+          new ClipLayer(kernels, in, out, (float) own.a(), (float) own.b());
+      case LayerSpec.Activation own -> new ActivationLayer(own, in, out);
+      case LayerSpec.Relu _ -> new ClipLayer(kernels, in, out, 0, Float.POSITIVE_INFINITY);
+      case LayerSpec.MaxPool own when own.equals(TWO_BY_TWO) ->
+          new MaxPool2Layer(kernels, in, out, false);
+      case LayerSpec.MaxPool own -> new MaxPoolLayer(own, in, out);
+      case LayerSpec.AveragePool own -> new AveragePoolLayer(own, in, out);
+      case LayerSpec.GlobalAveragePool _ -> new AveragePoolLayer(wholeMaps(in.shape()), in, out);
+      case LayerSpec.Rearrangement own -> new RearrangementLayer(own, in, out);
+      case LayerSpec.Residual own -> new ResidualLayer(in, out, branches(own, in));
+      case LayerSpec.Gated own -> new GatedLayer(in, out, branches(own, in));
+      case LayerSpec.Concatenation own -> new ConcatenationLayer(in, out, branches(own, in));
+      case LayerSpec.Flatten _ ->
+          throw new IllegalArgumentException("Flattening needs no computation.");
+    };
+  }
+
+  private List<LayerChain> branches(LayerSpec.Branching block, FeatureMaps in) {
+    return block.stacks(in.shape()).stream().map(branch -> build(branch, in)).toList();
+  }
+
+  private static LayerSpec.AveragePool wholeMaps(Shape in) {
+    return new LayerSpec.AveragePool(
+        new Axis(in.height(), 1, 0), new Axis(in.width(), 1, 0), false);
+  }
+
+  private Layer convolution(
+      LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out, Axis rows, Axis columns) {
+    boolean depthwise = spec instanceof LayerSpec.DepthwiseConvolution;
+    Window window =
+        new Window(in.shape().channels(), out.shape().channels(), rows, columns, depthwise);
+    return new ConvolutionLayer(this, spec, in, out, window);
+  }
+
+  ParameterTensor tensor(String layer, Role role) {
+    return layout.find(layer, role).orElseThrow();
+  }
+}

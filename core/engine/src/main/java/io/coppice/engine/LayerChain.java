@@ -1,0 +1,106 @@
+package io.coppice.engine;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Layers one after another. The output of an empty chain is its input, possibly flattened. */
+final class LayerChain {
+
+  private final FeatureMaps in;
+  private final List<Layer> layers;
+  private final FeatureMaps out;
+  private FeatureMaps inGradient;
+  private FeatureMaps outGradient;
+
+  /**
+   * @param out what the last layer writes, or the same values flattened
+   */
+  LayerChain(FeatureMaps in, List<Layer> layers, FeatureMaps out) {
+    this.in = in;
+    this.layers = List.copyOf(layers);
+    this.out = out;
+  }
+
+  FeatureMaps in() {
+    return in;
+  }
+
+  FeatureMaps out() {
+    return out;
+  }
+
+  /** The output gradient; null if no layer wants it. */
+  FeatureMaps outGradient() {
+    return outGradient;
+  }
+
+  FeatureMaps inGradient() {
+    return inGradient;
+  }
+
+  /**
+   * Prepares for training.
+   *
+   * @param byInput takes the input gradient. Null if it is not needed; then layers before the first
+   *     that learns get none either
+   */
+  void connect(FeatureMaps byInput) {
+    inGradient = byInput;
+    FeatureMaps[] maps = gradients();
+    FeatureMaps to = byInput;
+    boolean needed = byInput != null;
+    for (int i = 0; i < layers.size(); i++) {
+      Layer layer = layers.get(i);
+      FeatureMaps by = maps[i];
+      layer.connect(by, needed ? to.shapedAs(layer.in()) : null);
+      needed = needed || learns(layer);
+      to = by;
+    }
+    // An empty chain passes the gradient on.
+    outGradient = to == null ? null : to.shapedAs(out);
+  }
+
+  /**
+   * The layers' output gradients, from the last layer back, because a convolution's rows are as far
+   * apart as those that it reads.
+   */
+  private FeatureMaps[] gradients() {
+    FeatureMaps[] maps = new FeatureMaps[layers.size()];
+    for (int i = maps.length - 1; i >= 0; i--) {
+      Layer layer = layers.get(i);
+      Form form = layer.gradientForm(Form.of(layer.out()));
+      if (i + 1 < maps.length && layers.get(i + 1) instanceof ConvolutionLayer) {
+        form = form.inStepWith(maps[i + 1]);
+      }
+      maps[i] = form.create(layer.out().shape(), layer.out().samples());
+    }
+    return maps;
+  }
+
+  private static boolean learns(Layer layer) {
+    return within(layer).anyMatch(one -> one instanceof WeightedLayer || one instanceof NormLayer);
+  }
+
+  /** All layers that have no branches, in the order of their parameters. */
+  Stream<Layer> leaves() {
+    return layers.stream().flatMap(LayerChain::within);
+  }
+
+  private static Stream<Layer> within(Layer layer) {
+    return layer instanceof BranchingLayer block
+        ? block.branches().stream().flatMap(LayerChain::leaves)
+        : Stream.of(layer);
+  }
+
+  void forward(boolean training) {
+    for (Layer layer : layers) {
+      layer.forward(training);
+    }
+  }
+
+  void backward(TrainingStep step) {
+    for (int i = layers.size() - 1; i >= 0; i--) {
+      layers.get(i).backward(step);
+    }
+  }
+}

@@ -1,0 +1,21 @@
+package io.coppice.engine;
+
+/**
+ * Zeros around every map.
+ *
+ * @param rows number of rows above and below
+ * @param columns number of columns on the left and on the right
+ */
+record Margin(int rows, int columns) {
+
+  static final Margin NONE = new Margin(0, 0);
+
+  boolean contains(Margin other) {
+    return rows >= other.rows && columns >= other.columns;
+  }
+
+  /** A margin that contains both. */
+  Margin with(Margin other) {
+    return new Margin(Math.max(rows, other.rows), Math.max(columns, other.columns));
+  }
+}

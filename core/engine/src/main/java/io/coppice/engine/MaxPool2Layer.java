@@ -1,0 +1,71 @@
+package io.coppice.engine;
+
+import io.coppice.engine.kernels.Kernels;
+import java.util.function.Supplier;
+
+/**
+ * Max-pooling over squares of 2 x 2 pixels, including a ReLU right before it. The result is the
+ * same, and there are four times fewer values to rectify.
+ */
+final class MaxPool2Layer extends Layer {
+
+  private final Supplier<Kernels> kernels;
+  private final boolean rectified;
+
+  MaxPool2Layer(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out, boolean rectified) {
+    super(in, out);
+    this.kernels = kernels;
+    this.rectified = rectified;
+  }
+
+  @Override
+  void forward(boolean training) {
+    Kernels now = kernels.get();
+    FeatureMaps in = in();
+    FeatureMaps out = out();
+    for (int c = 0; c < out.shape().channels(); c++) {
+      for (int y = 0; y < out.shape().height(); y++) {
+        now.maxPool2(
+            in.values(),
+            in.row(c, 2 * y),
+            in.row(c, 2 * y + 1),
+            out.values(),
+            out.row(c, y),
+            out.shape().width(),
+            out.batch(),
+            rectified);
+      }
+    }
+  }
+
+  /** Rows and columns that fill no square keep the gradient zero. */
+  @Override
+  void backward(TrainingStep step) {
+    Kernels now = kernels.get();
+    FeatureMaps to = inGradient();
+    if (to == null) {
+      return;
+    }
+    FeatureMaps in = in();
+    FeatureMaps out = out();
+    FeatureMaps by = outGradient();
+    for (int c = 0; c < out.shape().channels(); c++) {
+      for (int y = 0; y < out.shape().height(); y++) {
+        now.maxPool2Gradient(
+            in.values(),
+            in.row(c, 2 * y),
+            in.row(c, 2 * y + 1),
+            out.values(),
+            out.row(c, y),
+            by.values(),
+            by.row(c, y),
+            to.values(),
+            to.row(c, 2 * y),
+            to.row(c, 2 * y + 1),
+            out.shape().width(),
+            out.batch(),
+            rectified);
+      }
+    }
+  }
+}

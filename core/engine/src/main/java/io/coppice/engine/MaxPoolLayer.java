@@ -1,0 +1,88 @@
+package io.coppice.engine;
+
+import io.coppice.engine.nn.LayerSpec;
+import java.util.Arrays;
+
+/** Max-pooling over any windows. They may overlap and reach into the padding. */
+final class MaxPoolLayer extends Layer {
+
+  private final LayerSpec.MaxPool spec;
+
+  /** Index of each output's maximum in the input, set by the forward pass. */
+  private final int[] winners;
+
+  MaxPoolLayer(LayerSpec.MaxPool spec, FeatureMaps in, FeatureMaps out) {
+    super(in, out);
+    this.spec = spec;
+    this.winners = new int[Math.multiplyExact(out.shape().size(), out.batch())];
+  }
+
+  @Override
+  void forward(boolean training) {
+    FeatureMaps in = in();
+    FeatureMaps out = out();
+    int batch = out.batch();
+    int next = 0;
+    for (int c = 0; c < out.shape().channels(); c++) {
+      for (int y = 0; y < out.shape().height(); y++) {
+        for (int x = 0; x < out.shape().width(); x++, next += batch) {
+          pool(c, y, x, next);
+          int q = out.row(c, y) + x * batch;
+          for (int n = 0; n < batch; n++) {
+            out.values()[q + n] = in.values()[winners[next + n]];
+          }
+        }
+      }
+    }
+  }
+
+  /** The first of a window's largest values, for every sample. */
+  private void pool(int c, int y, int x, int next) {
+    FeatureMaps in = in();
+    int batch = in.batch();
+    float[] values = in.values();
+    int top = spec.rows().first(y);
+    int bottom = spec.rows().end(y, in.shape().height());
+    int left = spec.columns().first(x);
+    int right = spec.columns().end(x, in.shape().width());
+    for (int n = 0; n < batch; n++) {
+      winners[next + n] = in.row(c, top) + left * batch + n;
+    }
+    for (int row = top; row < bottom; row += spec.rows().dilation()) {
+      for (int column = left; column < right; column += spec.columns().dilation()) {
+        int p = in.row(c, row) + column * batch;
+        for (int n = 0; n < batch; n++) {
+          if (values[p + n] > values[winners[next + n]]) {
+            winners[next + n] = p + n;
+          }
+        }
+      }
+    }
+  }
+
+  @Override
+  void backward(TrainingStep step) {
+    FeatureMaps to = inGradient();
+    if (to == null) {
+      return;
+    }
+    FeatureMaps in = in();
+    FeatureMaps by = outGradient();
+    Arrays.fill(to.values(), 0f);
+    int batch = by.batch();
+    int next = 0;
+    for (int c = 0; c < by.shape().channels(); c++) {
+      // Input and gradient may have different margins, so the place is computed from the distance.
+      for (int y = 0; y < by.shape().height(); y++) {
+        for (int x = 0; x < by.shape().width(); x++) {
+          int g = by.row(c, y) + x * batch;
+          for (int n = 0; n < batch; n++) {
+            int distance = winners[next++] - in.row(c, 0);
+            int row = distance / in.rowPitch();
+            to.values()[to.row(c, row) + distance % in.rowPitch()] += by.values()[g + n];
+          }
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,206 @@
+package io.coppice.engine;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.engine.kernels.Kernels;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.nn.LayerStack;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * A network for one batch size. Sparse layers are computed with their active weights only, dense
+ * ones with all ({@link KernelPolicy}). A network that only infers gives its dense linear layers to
+ * ND4J, if that is installed.
+ *
+ * <p>Not thread-safe, but networks do not affect each other. {@link #close} frees memory outside
+ * the heap.
+ */
+public final class Network implements AutoCloseable {
+
+  /**
+   * How a layer is computed.
+   *
+   * @param density fraction of its weights that is active
+   * @param sparse whether with its active weights only; otherwise with all
+   */
+  public record LayerChoice(String layer, double density, boolean sparse) {}
+
+  /** Most samples over which the gradients of all parameters can be summed. */
+  public static final int MAX_GRADIENT_SAMPLES = LinearGradients.MAX_SAMPLES;
+
+  private final LayerStack stack;
+  private final int batch;
+  private final LayerChain layers;
+  private final List<Layer> leaves;
+  private final boolean training;
+  private Mask mask;
+
+  private Network(
+      LayerStack stack,
+      int batch,
+      KernelPolicy policy,
+      Supplier<Kernels> kernels,
+      boolean training) {
+    checkArgument(batch >= 1, "A batch needs at least 1 sample, not %d.", batch);
+    this.stack = stack;
+    this.batch = batch;
+    this.training = training;
+    this.layers = new ChainBuilder(kernels, policy, stack.layout(), batch, training).build(stack);
+    this.leaves = layers.leaves().toList();
+    if (training) {
+      layers.connect(null);
+    }
+  }
+
+  /** A network with gradients. */
+  public static Network forTraining(LayerStack stack, int batch, KernelPolicy policy) {
+    return new Network(stack, batch, policy, WarmUp::kernels, true);
+  }
+
+  /** A network without gradients, in half the memory. */
+  public static Network forInference(LayerStack stack, int batch, KernelPolicy policy) {
+    return new Network(stack, batch, policy, WarmUp::kernels, false);
+  }
+
+  /** A network on given kernels, for the tests. */
+  static Network on(
+      Kernels kernels, LayerStack stack, int batch, KernelPolicy policy, boolean training) {
+    return new Network(stack, batch, policy, () -> kernels, training);
+  }
+
+  public ParameterLayout layout() {
+    return stack.layout();
+  }
+
+  /** Samples in a batch. */
+  public int batch() {
+    return batch;
+  }
+
+  /** Number of logits of a sample. */
+  public int outputs() {
+    return stack.output().size();
+  }
+
+  /**
+   * Takes a model's active parameters, and forgets the sums for {@link #addGradients}.
+   *
+   * @param parameters one value per parameter, in layout order; pruned ones are ignored
+   * @throws IllegalArgumentException if parameters or mask belong to another model
+   */
+  public void load(float[] parameters, Mask wanted) {
+    int size = layout().size();
+    checkArgument(
+        parameters.length == size,
+        "The network has %d parameters, not %d.",
+        size,
+        parameters.length);
+    checkArgument(
+        wanted.equals(mask) || wanted.layout().equals(layout()),
+        "The mask belongs to another model.");
+    leaves.forEach(Layer::forgetGradients);
+    leaves.forEach(layer -> layer.load(parameters, wanted));
+    mask = wanted;
+  }
+
+  /** Writes the active parameters to their places in layout order. Pruned ones stay as they are. */
+  public void store(float[] parameters) {
+    leaves.forEach(layer -> layer.store(parameters));
+  }
+
+  /**
+   * The active parameters minus a model's, in the order of {@link Mask#gather}.
+   *
+   * @param model in layout order
+   */
+  public float[] activeDelta(float[] model) {
+    float[] active = new float[mask.activeParameters()];
+    int next = 0;
+    for (Layer layer : leaves) {
+      next = layer.delta(model, active, next);
+    }
+    return active;
+  }
+
+  /** How the prunable layers are computed now, in layout order. */
+  public List<LayerChoice> choices() {
+    return leaves.stream().flatMap(layer -> layer.choice(mask).stream()).toList();
+  }
+
+  /**
+   * Computes the logits of a batch for training: batch normalisation uses the batch's own
+   * statistics.
+   *
+   * @param images {@code [batch, channels, height, width]}, row-major
+   * @param logits takes {@code [batch, outputs]}, row-major
+   */
+  public void forward(float[] images, float[] logits) {
+    compute(images, logits, training);
+  }
+
+  /** Like {@link #forward}, but batch normalisation uses the running statistics. */
+  public void infer(float[] images, float[] logits) {
+    compute(images, logits, false);
+  }
+
+  /**
+   * What a convolution or a linear layer has read in the last batch.
+   *
+   * @return {@code [batch, channels, height, width]}, row-major
+   * @throws java.util.NoSuchElementException if there is no such layer
+   */
+  public float[] input(String layer) {
+    FeatureMaps maps =
+        leaves.stream()
+            .filter(leaf -> leaf instanceof WeightedLayer own && own.name().equals(layer))
+            .findFirst()
+            .orElseThrow()
+            .in();
+    float[] values = new float[batch * maps.shape().size()];
+    maps.exportSamples(values);
+    return values;
+  }
+
+  private void compute(float[] images, float[] logits, boolean inTraining) {
+    layers.in().importSamples(images);
+    layers.forward(inTraining);
+    layers.out().exportSamples(logits);
+  }
+
+  /**
+   * A step of plain SGD on the batch of the last {@link #forward}.
+   *
+   * @param logitGradient the loss's gradient with respect to the logits, {@code [batch, outputs]},
+   *     row-major
+   * @throws IllegalStateException if the gradients of more than {@link #MAX_GRADIENT_SAMPLES}
+   *     samples would be summed
+   */
+  public void train(float[] logitGradient, float learningRate, Collect collect) {
+    requireTraining();
+    layers.outGradient().importSamples(logitGradient);
+    layers.backward(new TrainingStep(learningRate, collect));
+  }
+
+  private void requireTraining() {
+    if (!training) {
+      throw new IllegalStateException("This network is for inference only.");
+    }
+  }
+
+  /**
+   * Adds what the steps have collected since the last call or {@link #load}. They must all have
+   * collected the same. Running statistics have no gradient.
+   */
+  public void addGradients(GradientTarget target) {
+    requireTraining();
+    leaves.forEach(layer -> layer.addGradients(target));
+  }
+
+  @Override
+  public void close() {
+    leaves.forEach(Layer::close);
+  }
+}

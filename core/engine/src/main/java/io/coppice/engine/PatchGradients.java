@@ -1,0 +1,166 @@
+package io.coppice.engine;
+
+import io.coppice.engine.kernels.Kernels;
+
+/**
+ * The gradient of all weights of a convolution from patches of its input.
+ *
+ * <p>After ReLU and max-pooling most output pixels have gradient zero. Each of the others adds its
+ * gradient times the patch of the input that it was computed from. For this the input is copied
+ * with the channels of a pixel side by side, so that every row of a patch is one run.
+ */
+final class PatchGradients {
+
+  /** Output channels that use a sample one after another, while it is in the caches. */
+  private static final int OUTPUTS_A_BLOCK = 16;
+
+  /** Small maps are grouped, so that a sum is not loaded and stored for a handful of pixels. */
+  private static final int PIXELS_A_GROUP = 128;
+
+  private final WeightedLayer layer;
+  private final Window window;
+
+  /** The padded input as {@code [sample][row][column][channel]}. */
+  private final float[] patches;
+
+  private final int rowPitch;
+
+  private final int samplePitch;
+
+  private final int samplesAGroup;
+  private final int groups;
+
+  /** Pixels of an output in a group of samples. */
+  private final int listSize;
+
+  /** A row of a patch, with slack. */
+  private final int gradientPitch;
+
+  /** The non-zero gradients of a block of output channels, by group of samples and channel. */
+  private final int[] starts;
+
+  private final float[] values;
+  private final int[] counts;
+
+  PatchGradients(WeightedLayer layer, Window window) {
+
+    this.layer = layer;
+    this.window = window;
+    FeatureMaps in = layer.in();
+    this.rowPitch = window.columns().padded(in.shape().width()) * channels();
+    this.samplePitch = window.rows().padded(in.shape().height()) * rowPitch;
+    this.patches = new float[Math.multiplyExact(in.samples(), samplePitch) + Kernels.SLACK];
+    this.gradientPitch = Kernels.withSlack(window.columns().size() * channels());
+    int pixels = layer.out().shape().positions();
+    this.samplesAGroup = Math.clamp(PIXELS_A_GROUP / pixels, 1, in.samples());
+    this.groups = Math.ceilDiv(in.samples(), samplesAGroup);
+    this.listSize = samplesAGroup * pixels;
+    this.starts = new int[groups * OUTPUTS_A_BLOCK * listSize];
+    this.values = new float[starts.length];
+    this.counts = new int[groups * OUTPUTS_A_BLOCK];
+  }
+
+  /** Number of gradients, with slack after every kernel row. */
+  int size() {
+    return window.outputs() * window.rows().size() * gradientPitch;
+  }
+
+  private int channels() {
+    return layer.in().shape().channels();
+  }
+
+  /** Into {@code [output][kernel row][kernel column][channel]}, which holds zeros. */
+  void compute(float[] target) {
+    layOut();
+    for (int from = 0; from < window.outputs(); from += OUTPUTS_A_BLOCK) {
+      int block = Math.min(OUTPUTS_A_BLOCK, window.outputs() - from);
+      for (int i = 0; i < block; i++) {
+        collect(from + i, i);
+      }
+      for (int group = 0; group < groups; group++) {
+        for (int i = 0; i < block; i++) {
+          accumulate(group * OUTPUTS_A_BLOCK + i, from + i, target);
+        }
+      }
+    }
+  }
+
+  private void layOut() {
+    FeatureMaps in = layer.in();
+    int channels = channels();
+    int batch = in.batch();
+    int top = window.rows().before();
+    int left = window.columns().before();
+    for (int c = 0; c < channels; c++) {
+      for (int y = 0; y < in.shape().height(); y++) {
+        int p = in.row(c, y);
+        int q = (y + top) * rowPitch + left * channels + c;
+        for (int n = 0; n < in.samples(); n++) {
+          for (int x = 0; x < in.shape().width(); x++) {
+            patches[q + n * samplePitch + x * channels] = in.values()[p + x * batch + n];
+          }
+        }
+      }
+    }
+  }
+
+  /** Lists where an output channel has a gradient, for every group of samples. */
+  private void collect(int output, int inBlock) {
+    for (int group = 0; group < groups; group++) {
+      int list = group * OUTPUTS_A_BLOCK + inBlock;
+      int start = list * listSize;
+      int end = start;
+      int behind = Math.min((group + 1) * samplesAGroup, layer.in().samples());
+      for (int n = group * samplesAGroup; n < behind; n++) {
+        end = collect(output, n, end);
+      }
+      counts[list] = end - start;
+    }
+  }
+
+  /** Appends one sample to a list, and returns the list's new end. */
+  private int collect(int output, int sample, int end) {
+    FeatureMaps by = layer.outGradient();
+    int batch = by.batch();
+    int step = window.columns().stride() * channels();
+    float[] from = by.values();
+    int next = end;
+    for (int y = 0; y < by.shape().height(); y++) {
+      int p = by.row(output, y) + sample;
+      int patch = sample * samplePitch + y * window.rows().stride() * rowPitch;
+      for (int x = 0; x < by.shape().width(); x++) {
+        float g = from[p + x * batch];
+        starts[next] = patch + x * step;
+        values[next] = g;
+        next += NonZero.flag(g);
+      }
+    }
+    return next;
+  }
+
+  private void accumulate(int list, int output, float[] target) {
+    Kernels now = layer.kernels();
+    int from = list * listSize;
+    int origin = output * window.rows().size() * gradientPitch;
+    for (int row = 0; row < window.rows().size(); row++) {
+      now.addRuns(
+          starts,
+          values,
+          from,
+          from + counts[list],
+          patches,
+          row * rowPitch,
+          target,
+          origin + row * gradientPitch,
+          window.columns().size() * channels());
+    }
+  }
+
+  /** Index of a weight's gradient. */
+  int index(int weight) {
+    int channel = window.input(weight);
+    return (window.output(weight) * window.rows().size() + window.row(weight)) * gradientPitch
+        + window.column(weight) * channels()
+        + channel;
+  }
+}

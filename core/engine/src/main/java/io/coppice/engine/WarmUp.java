@@ -1,0 +1,103 @@
+package io.coppice.engine;
+
+import io.coppice.engine.kernels.Kernels;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.InitialParameters;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets networks use plain loops until Java has compiled the fast kernels. Before that, the Vector
+ * API is far slower than they are. The two kinds of kernels may differ in the last bits.
+ */
+public final class WarmUp {
+
+  private static final Logger LOG = LoggerFactory.getLogger(WarmUp.class);
+  private static final Kernels PLAIN = Kernels.scalar();
+
+  /** The usual batch. Other sizes take some other paths, which are compiled when they are used. */
+  private static final int BATCH = 20;
+
+  /** On some processors the Vector API may never be twice as fast. */
+  private static final int MAX_STEPS = 200;
+
+  /** Leaves the processor to the compiler. */
+  private static final Duration PAUSE = Duration.ofMillis(50);
+
+  private static final Executor THREAD = Thread.ofPlatform().daemon().name("warm-up")::start;
+
+  private static volatile boolean isPending;
+
+  private WarmUp() {}
+
+  static Kernels kernels() {
+    return isPending ? PLAIN : Kernels.best();
+  }
+
+  /**
+   * Switches all networks of the process to plain loops, and back once the others are faster.
+   *
+   * @param turn compiling begins when it is complete
+   * @return complete after the switch back
+   */
+  public static CompletableFuture<Void> start(CompletableFuture<?> turn) {
+    isPending = true;
+    return turn.thenRunAsync(() -> compile(true, () -> isPending), THREAD);
+  }
+
+  /**
+   * Compiles the fast kernels while a program starts. Networks use them all the time, so a seed
+   * gives the same bits.
+   *
+   * @param forImages false leaves out convolutions and sparse layers
+   */
+  public static void ahead(boolean forImages) {
+    THREAD.execute(() -> compile(forImages, () -> true));
+  }
+
+  /** Switches to the fast kernels now, compiled or not. */
+  public static void end() {
+    isPending = false;
+  }
+
+  /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
+  private static void compile(boolean forImages, BooleanSupplier isWanted) {
+    try {
+      Architecture tiny =
+          forImages
+              ? new Architecture("lenet5", 1, 12, 12, 10)
+              : new Architecture("tabular", 108, 1, 1, 10);
+      int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MAX_STEPS;
+      for (KernelPolicy policy :
+          forImages
+              ? List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)
+              : List.of(KernelPolicy.DENSE)) {
+        while (steps-- > 0
+            && isWanted.getAsBoolean()
+            && 2 * nanos(tiny, Kernels.best(), policy) > nanos(tiny, PLAIN, policy)) {
+          LockSupport.parkNanos(PAUSE.toNanos());
+        }
+      }
+      LOG.info("The kernels are warmed up.");
+    } finally {
+      end();
+    }
+  }
+
+  private static long nanos(Architecture tiny, Kernels kernels, KernelPolicy policy) {
+    float[] values = InitialParameters.of(tiny, 0); // also serve as images and gradients
+    Network network = Network.on(kernels, tiny.stack(), BATCH, policy, true);
+    network.load(values, Mask.full(tiny.layout()));
+    long start = CpuClock.nanos();
+    network.forward(values, new float[BATCH * tiny.classes()]);
+    network.train(values, 0, Collect.GRADIENTS);
+    return CpuClock.nanos() - start;
+  }
+}

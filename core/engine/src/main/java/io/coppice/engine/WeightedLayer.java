@@ -1,0 +1,150 @@
+package io.coppice.engine;
+
+import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.engine.kernels.Kernels;
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.LayerSpec;
+import java.util.Arrays;
+import java.util.Optional;
+
+/**
+ * What convolutions and linear layers have in common: a weight and usually a bias. Every new mask
+ * may change how the weight is computed with.
+ */
+abstract class WeightedLayer extends Layer {
+
+  private final ChainBuilder builder;
+  private final ParameterTensor weight;
+
+  /** Null in a layer without a bias. */
+  private final ParameterTensor biasTensor;
+
+  private final float[] bias;
+
+  /** Sum of the bias gradients over the steps of a round. */
+  private final float[] biasGradients;
+
+  private Mask mask;
+  private WeightComputation computation;
+
+  WeightedLayer(ChainBuilder builder, LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out) {
+    super(in, out);
+    this.builder = builder;
+    this.weight = builder.tensor(spec.name(), Role.WEIGHT);
+    this.biasTensor = spec.bias() ? builder.tensor(spec.name(), Role.BIAS) : null;
+    this.bias = new float[out.shape().channels()];
+    this.biasGradients = new float[bias.length];
+  }
+
+  final String name() {
+    return weight.layer();
+  }
+
+  final Kernels kernels() {
+    return builder.kernels().get();
+  }
+
+  @Override
+  final Optional<Network.LayerChoice> choice(Mask of) {
+    return Optional.of(new Network.LayerChoice(weight.layer(), density(of), computation.isSparse()))
+        .filter(_ -> weight.prunable());
+  }
+
+  /** The fraction of the weights that is active. 1 for a weight that cannot be pruned. */
+  private double density(Mask of) {
+    int layer = of.layout().prunable().indexOf(weight);
+    return layer < 0 ? 1 : of.density(layer);
+  }
+
+  /** Whether the layer can compute by its active weights, or must. */
+  abstract boolean isSparse(boolean preferred);
+
+  abstract WeightComputation newComputation(boolean sparse);
+
+  @Override
+  final void load(float[] parameters, Mask wanted) {
+    if (!wanted.equals(mask)) {
+      boolean sparse = isSparse(builder.policy().isSparse(density(wanted)));
+      if (computation == null || computation.isSparse() != sparse) {
+        close();
+        computation = newComputation(sparse);
+      }
+      int layer = wanted.layout().prunable().indexOf(weight);
+      computation.prune(layer < 0 ? null : wanted.bits(layer));
+    }
+    mask = wanted; // the same object is quicker to compare than an equal one
+    computation.load(parameters, weight.offset());
+    if (biasTensor != null) {
+      System.arraycopy(parameters, biasTensor.offset(), bias, 0, bias.length);
+    }
+  }
+
+  @Override
+  final void store(float[] parameters) {
+    computation.store(parameters, weight.offset());
+    if (biasTensor != null) {
+      System.arraycopy(bias, 0, parameters, biasTensor.offset(), bias.length);
+    }
+  }
+
+  @Override
+  final int delta(float[] model, float[] active, int at) {
+    int next = computation.delta(model, weight.offset(), active, at);
+    if (biasTensor != null) {
+      for (int c = 0; c < bias.length; c++) {
+        active[next++] = bias[c] - model[biasTensor.offset() + c];
+      }
+    }
+    return next;
+  }
+
+  @Override
+  final void forward(boolean training) {
+    computation.forward(bias);
+  }
+
+  @Override
+  final void backward(TrainingStep step) {
+    computation.backward(step);
+    if (biasTensor == null) {
+      return;
+    }
+    FeatureMaps by = outGradient();
+    for (int c = 0; c < bias.length; c++) {
+      float sum = 0;
+      for (int y = 0; y < by.shape().height(); y++) {
+        sum += kernels().sum(by.values(), by.row(c, y), by.runLength());
+      }
+      bias[c] -= step.learningRate() * sum;
+      biasGradients[c] += step.summand(sum);
+    }
+  }
+
+  @Override
+  final void forgetGradients() {
+    if (computation != null) {
+      computation.forgetGradients();
+    }
+    Arrays.fill(biasGradients, 0f);
+  }
+
+  @Override
+  final void addGradients(GradientTarget target) {
+    computation.addGradients(target, weight.offset());
+    if (biasTensor != null) {
+      target.add(biasTensor.offset(), biasGradients);
+    }
+    forgetGradients();
+  }
+
+  @Override
+  public final void close() {
+    if (computation != null) {
+      computation.close();
+      computation = null;
+      mask = null;
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/**
+ * Sums of vectors. Open runs use weighted floats, and secure aggregation uses whole numbers that
+ * wrap.
+ */
+package io.coppice.engine.aggregation;

@@ -1,0 +1,213 @@
+package io.coppice.engine.kernels;
+
+/**
+ * The arithmetic of layers. {@link VectorKernels} uses the Vector API. {@link ScalarKernels} has
+ * plain loops for a Java runtime without that module.
+ *
+ * <p>Activations lie as {@code [channel][row][column][sample]}, the samples of a batch side by
+ * side. So a shift by a pixel is a shift of a contiguous run, and one active weight of a
+ * convolution is one multiply-add of two runs, whatever the pattern of the active weights. The same
+ * memory is also the input of a linear layer. Sparse kernels never look at a pruned weight.
+ *
+ * <p>Kernels may read arrays and write runs up to {@link #SLACK} floats beyond their end. The
+ * caller allocates that much more.
+ */
+public interface Kernels {
+
+  /** Floats that a kernel may touch beyond the end of a run: those of the longest vector. */
+  int SLACK = 16;
+
+  /** The implementation for this Java runtime, chosen at the first call. */
+  static Kernels best() {
+    return KernelsHolder.BEST;
+  }
+
+  /** The implementation in plain loops, which runs everywhere. */
+  static Kernels scalar() {
+    return new ScalarKernels();
+  }
+
+  /** A run's length with room for whole vectors. */
+  static int withSlack(int length) {
+    return (length + SLACK - 1) / SLACK * SLACK;
+  }
+
+  /** A description of the implementation, for the log. */
+  String description();
+
+  /**
+   * A convolution's forward pass, or its input gradient: every output run is the bias of its map
+   * plus the weighted sum of the input runs that the map's active weights see.
+   *
+   * <p>{@code out[outOrigin + m * outPlane + y * outPitch + i] = bias[m] + sum over k of map m:
+   * values[k] * in[inOrigin + offsets[k] + y * inPitch + i]}
+   *
+   * <p>What lies between the rows of the output may be overwritten.
+   *
+   * @param taps the active weights, by output map
+   * @param bias one value per map, or null for none
+   * @param sweep rows and runs of a map
+   */
+  void correlate(
+      Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep sweep);
+
+  /**
+   * Like {@link #correlate}, with all weights.
+   *
+   * @param weights {@code [map][offset]}
+   * @param offsets into the input, the same for every map
+   */
+  default void correlateAll(
+      float[] weights,
+      int[] offsets,
+      float[] bias,
+      float[] in,
+      int inOrigin,
+      float[] out,
+      int outOrigin,
+      Sweep rows) {
+    Sweep sweep = rows.merged(4 * SLACK);
+    sweep.fill(out, outOrigin, bias.length, bias);
+    Rows all = new Rows(weights, 0, offsets.length);
+    for (int y = 0; y < sweep.rows(); y++) {
+      Rows sums = new Rows(out, outOrigin + y * sweep.outPitch(), sweep.outPlane());
+      int p = inOrigin + y * sweep.inPitch();
+      addProduct(all, bias.length, offsets, offsets.length, in, p, sums, sweep.runLength());
+    }
+  }
+
+  /**
+   * The gradient of the active weights of a convolution: {@code gradient[k] = sum over y and i of
+   * outGradient[outOrigin + m * outPlane + y * outPitch + i] * in[inOrigin + offsets[k] + y *
+   * inPitch + i]} for k of map m.
+   *
+   * @param outGradient must be zero in the slack after every run
+   * @param gradient takes one value per active weight
+   */
+  void correlateGradient(
+      Taps taps,
+      float[] in,
+      int inOrigin,
+      float[] outGradient,
+      int outOrigin,
+      Sweep sweep,
+      float[] gradient);
+
+  /**
+   * Adds weighted runs: {@code sums[o + i] += factors[j] * in[p + starts[j] + i]} for j from {@code
+   * from} to {@code to} and i below {@code length}. What follows the runs, up to {@link
+   * #withSlack}, may be added, too.
+   */
+  void addRuns(
+      int[] starts,
+      float[] factors,
+      int from,
+      int to,
+      float[] in,
+      int p,
+      float[] sums,
+      int o,
+      int length);
+
+  /**
+   * Adds a product of matrices: {@code sums[r][i] += factors[r][j] * in[p + starts[j] + i]} for r
+   * below {@code rows}, j below {@code count} and i below {@code length}. As in {@link #addRuns},
+   * every row of sums needs slack.
+   */
+  void addProduct(
+      Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length);
+
+  /**
+   * A linear layer's forward pass, {@code y = W x + bias}.
+   *
+   * @param x {@code [columns][batch]}
+   * @param y takes {@code [rows][batch]}
+   * @param batch 1 or a multiple of 4
+   */
+  void multiply(SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch);
+
+  /**
+   * A linear layer's backward pass and its step of SGD. Adds {@code W^T yGradient} to {@code
+   * xGradient}, and moves the active weights by {@code -rate} times their gradient.
+   *
+   * @param xGradient {@code [columns][batch]}; null if it is not needed
+   * @param batch 1 or a multiple of 4
+   * @param squares the square of every active weight's gradient is added to them; may be null
+   */
+  void backward(
+      SparseMatrix matrix,
+      float[] x,
+      float[] yGradient,
+      float[] xGradient,
+      int batch,
+      float rate,
+      float[] squares);
+
+  /** The sum of {@code length} values. Four sums side by side do not wait for each other. */
+  default float sum(float[] values, int from, int length) {
+    float s0 = 0;
+    float s1 = 0;
+    float s2 = 0;
+    float s3 = 0;
+    int i = from;
+    for (; i + 4 <= from + length; i += 4) {
+      s0 += values[i];
+      s1 += values[i + 1];
+      s2 += values[i + 2];
+      s3 += values[i + 3];
+    }
+    for (; i < from + length; i++) {
+      s0 += values[i];
+    }
+    return (s0 + s2) + (s1 + s3);
+  }
+
+  /**
+   * {@code out[r][i] = max(low, min(in[r][i], high))} for r below {@code rows} and i below {@code
+   * length}, row after row. What follows a row, up to {@link #withSlack}, may become 0.
+   */
+  void clip(Rows in, Rows out, int rows, int length, float low, float high);
+
+  /** {@code inGradient[g + i] = low < out[o + i] < high ? outGradient[p + i] : 0}. */
+  void clipGradient(
+      float[] out,
+      int o,
+      float[] outGradient,
+      int p,
+      float[] inGradient,
+      int g,
+      int length,
+      float low,
+      float high);
+
+  /**
+   * A row of max-pooling over 2 x 2 pixels.
+   *
+   * @param upper where the upper row starts in {@code in}
+   * @param lower where the lower row starts
+   * @param pixels of the output row
+   * @param batch samples per pixel
+   * @param relu whether a maximum below zero becomes zero
+   */
+  void maxPool2(
+      float[] in, int upper, int lower, float[] out, int o, int pixels, int batch, boolean relu);
+
+  /**
+   * The gradient of {@link #maxPool2}. It goes to the first pixel, in row-major order, that has the
+   * maximum; to none if {@code relu} and the output is zero. Writes all four pixels.
+   */
+  void maxPool2Gradient(
+      float[] in,
+      int upper,
+      int lower,
+      float[] out,
+      int o,
+      float[] outGradient,
+      int p,
+      float[] inGradient,
+      int gradientUpper,
+      int gradientLower,
+      int pixels,
+      int batch,
+      boolean relu);
+}

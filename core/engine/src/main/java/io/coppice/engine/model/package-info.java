@@ -1,0 +1,2 @@
+/** A model as one flat vector. Layout, mask and shards say what its positions mean. */
+package io.coppice.engine.model;

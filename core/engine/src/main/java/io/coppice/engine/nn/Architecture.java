@@ -1,0 +1,119 @@
+package io.coppice.engine.nn;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.engine.model.ParameterLayout;
+import java.nio.ByteBuffer;
+import java.util.List;
+
+/**
+ * A network: its name and its layers.
+ *
+ * @param stack computes one logit per class, or a single number
+ * @param onnx the ONNX graph that the layers were read from, without weights; null for one of
+ *     Coppice's own networks
+ */
+public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
+
+  public Architecture {
+    checkArgument(
+        stack.output().positions() == 1,
+        "A network ends in one value per class, not %s.",
+        stack.output());
+  }
+
+  /**
+   * One of Coppice's own networks.
+   *
+   * @param network one of {@link #networks}
+   * @param channels channels of an input image, at least 1
+   * @param height rows of an input image
+   * @param width columns of an input image
+   * @param classes at least 1; 1 for a network that predicts a number
+   * @throws IllegalArgumentException if the network is unknown, or does not fit the input or
+   *     classes
+   */
+  public Architecture(String network, int channels, int height, int width, int classes) {
+    this(network, stack(network, channels, height, width, classes), null);
+  }
+
+  private static LayerStack stack(
+      String network, int channels, int height, int width, int classes) {
+    checkArgument(
+        Networks.BY_NAME.containsKey(network),
+        "There is no network \"%s\"; choose from %s.",
+        network,
+        String.join(", ", Networks.BY_NAME.keySet()));
+    checkArgument(classes >= 1, "A network needs an output, not %d.", classes);
+    checkArgument(
+        channels >= 1 && height >= 1 && width >= 1,
+        "Images need at least 1 channel, row and column, not %d x %d x %d.",
+        channels,
+        height,
+        width);
+    try {
+      Shape input = new Shape(channels, height, width);
+      return new LayerStack(input, Networks.BY_NAME.get(network).apply(input, classes));
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          String.format(
+              "Images of %d x %d pixels do not fit network %s: %s.",
+              height, width, network, e.getMessage()),
+          e);
+    } catch (ArithmeticException e) {
+      throw new IllegalArgumentException(
+          String.format(
+              "Network %s would have more than %d parameters for images of %d x %d x %d and %d"
+                  + " classes.",
+              network, Integer.MAX_VALUE, channels, height, width, classes),
+          e);
+    }
+  }
+
+  /** The names of Coppice's own networks, in alphabetical order. */
+  public static List<String> networks() {
+    return List.copyOf(Networks.BY_NAME.keySet());
+  }
+
+  public int channels() {
+    return stack.input().channels();
+  }
+
+  public int height() {
+    return stack.input().height();
+  }
+
+  public int width() {
+    return stack.input().width();
+  }
+
+  /** Number of outputs: one per class, or 1 for a number. */
+  public int classes() {
+    return stack.output().size();
+  }
+
+  /** Whether the network predicts a number instead of a class. */
+  public boolean predictsNumber() {
+    return classes() == 1;
+  }
+
+  public ParameterLayout layout() {
+    return stack.layout();
+  }
+
+  /** Throws an {@link IllegalArgumentException} unless there is a value for each parameter. */
+  public void checkFits(float[] parameters) {
+    int size = layout().size();
+    checkArgument(
+        parameters.length == size,
+        "Network %s has %d parameters, not %d.",
+        network,
+        size,
+        parameters.length);
+  }
+
+  /** For every prunable layer, height x width of a convolution's output; 1 for a linear layer. */
+  public int[] outputPositions() {
+    return stack.outputPositions();
+  }
+}

@@ -1,0 +1,231 @@
+package io.coppice.engine.nn;
+
+import io.coppice.engine.nn.Initialisation.Fan;
+import io.coppice.engine.nn.LayerSpec.BatchNorm;
+import io.coppice.engine.nn.LayerSpec.Convolution;
+import io.coppice.engine.nn.LayerSpec.DepthwiseConvolution;
+import io.coppice.engine.nn.LayerSpec.Flatten;
+import io.coppice.engine.nn.LayerSpec.GlobalAveragePool;
+import io.coppice.engine.nn.LayerSpec.Linear;
+import io.coppice.engine.nn.LayerSpec.MaxPool;
+import io.coppice.engine.nn.LayerSpec.Relu;
+import io.coppice.engine.nn.LayerSpec.Residual;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+
+/** The networks that a run can use, each as a list of layers. */
+final class Networks {
+
+  /** By name, the layers for an input shape and a number of classes. */
+  static final Map<String, BiFunction<Shape, Integer, List<LayerSpec>>> BY_NAME =
+      new TreeMap<>(
+          Map.ofEntries(
+              Map.entry("conv2", Networks::conv2),
+              Map.entry("conv4", Networks::conv4),
+              Map.entry("dscnn", Networks::dscnn),
+              Map.entry("elastic", Networks::elastic),
+              Map.entry("lenet5", Networks::lenet5),
+              Map.entry("logistic", Networks::logistic),
+              Map.entry("mlp", Networks::mlp),
+              Map.entry("resnet18", Networks::resnet18),
+              Map.entry("shallow", Networks::shallow),
+              Map.entry("tabular", Networks::tabular),
+              Map.entry("vgg11", Networks::vgg11)));
+
+  private static final KaimingNormal RESNET = new KaimingNormal(Fan.OUT);
+
+  private Networks() {}
+
+  /** Logistic regression, the simplest model to compare others with. */
+  private static List<LayerSpec> logistic(Shape input, int classes) {
+    return List.of(new Flatten(), new Linear("fc1", classes, KaimingUniform.DEFAULT));
+  }
+
+  /**
+   * Conv-2 of the PruneFL experiments on FEMNIST. As in the authors' code, the initial weights of
+   * the linear layers are scaled by their outputs.
+   */
+  private static List<LayerSpec> conv2(Shape input, int classes) {
+    KaimingUniform byOutputs = new KaimingUniform(0, Fan.OUT);
+    return List.of(
+        new Convolution("conv1", 32, 5, 2, KaimingUniform.DEFAULT),
+        new Relu(),
+        new MaxPool(2),
+        new Convolution("conv2", 64, 5, 2, KaimingUniform.DEFAULT),
+        new Relu(),
+        new MaxPool(2),
+        new Flatten(),
+        new Linear("fc1", 2048, byOutputs),
+        new Relu(),
+        new Linear("fc2", classes, byOutputs));
+  }
+
+  /** Conv-4 of the PruneFL experiments on CelebA. Max-pooling is its only activation. */
+  private static List<LayerSpec> conv4(Shape input, int classes) {
+    List<LayerSpec> layers = new ArrayList<>();
+    int[] paddings = {1, 1, 2, 2};
+    for (int i = 1; i <= paddings.length; i++) {
+      layers.add(new Convolution("conv" + i, 32, 3, paddings[i - 1], KaimingUniform.DEFAULT));
+      layers.add(new BatchNorm("bn" + i));
+      layers.add(new MaxPool(2));
+    }
+    layers.add(new Flatten());
+    layers.add(new Linear("fc", classes, KaimingUniform.DEFAULT));
+    return layers;
+  }
+
+  /**
+   * VGG-11 (Simonyan and Zisserman, "Very Deep Convolutional Networks", 2015) as in the PruneFL
+   * experiments on CIFAR-10: narrow linear layers, no dropout, and the authors' initialisation.
+   */
+  private static List<LayerSpec> vgg11(Shape input, int classes) {
+    List<LayerSpec> layers = new ArrayList<>();
+    int[][] stages = {{64}, {128}, {256, 256}, {512, 512}, {512, 512}};
+    int number = 0;
+    for (int[] stage : stages) {
+      for (int outputs : stage) {
+        layers.add(new Convolution("conv" + ++number, outputs, 3, 1, KaimingUniform.DEFAULT));
+        layers.add(new Relu());
+      }
+      layers.add(new MaxPool(2));
+    }
+    KaimingUniform byInputs = new KaimingUniform(0, Fan.IN);
+    layers.add(new Flatten());
+    layers.add(new Linear("fc1", 512, byInputs));
+    layers.add(new Relu());
+    layers.add(new Linear("fc2", 512, byInputs));
+    layers.add(new Relu());
+    layers.add(new Linear("fc3", classes, new KaimingUniform(1.5 * 1.5, Fan.OUT)));
+    return layers;
+  }
+
+  /**
+   * ResNet-18 (He et al., "Deep Residual Learning for Image Recognition", 2016), with the usual
+   * names of the layers and the stride in a block's first convolution. As in the PruneFL
+   * experiments on ImageNet-100, the convolutions of the shortcuts are not prunable.
+   */
+  private static List<LayerSpec> resnet18(Shape input, int classes) {
+    List<LayerSpec> layers = new ArrayList<>();
+    layers.add(new Convolution("conv1", 64, 7, 2, 3, false, true, RESNET));
+    layers.add(new BatchNorm("bn1"));
+    layers.add(new Relu());
+    layers.add(new MaxPool(3, 2, 1));
+    for (int stage = 1; stage <= 4; stage++) {
+      int outputs = 32 << stage;
+      for (int block = 0; block < 2; block++) {
+        boolean halves = stage > 1 && block == 0;
+        layers.add(basicBlock("layer" + stage + "." + block + ".", outputs, halves));
+        layers.add(new Relu());
+      }
+    }
+    layers.add(new GlobalAveragePool());
+    layers.add(new Flatten());
+    layers.add(new Linear("fc", classes, KaimingUniform.DEFAULT));
+    return layers;
+  }
+
+  private static Residual basicBlock(String prefix, int outputs, boolean halves) {
+    int stride = halves ? 2 : 1;
+    return new Residual(
+        List.of(
+            new Convolution(prefix + "conv1", outputs, 3, stride, 1, false, true, RESNET),
+            new BatchNorm(prefix + "bn1"),
+            new Relu(),
+            new Convolution(prefix + "conv2", outputs, 3, 1, 1, false, true, RESNET),
+            new BatchNorm(prefix + "bn2")),
+        halves
+            ? List.of(
+                new Convolution(
+                    prefix + "downsample.0", outputs, 1, stride, 0, false, false, RESNET),
+                new BatchNorm(prefix + "downsample.1"))
+            : List.of());
+  }
+
+  /**
+   * A depthwise separable network for small images: the small DS-CNN of Zhang et al., "Hello Edge:
+   * Keyword Spotting on Microcontrollers", 2017, with 64 channels, the stride in the first
+   * convolution, and four blocks.
+   */
+  private static List<LayerSpec> dscnn(Shape input, int classes) {
+    int channels = 64;
+    List<LayerSpec> layers = new ArrayList<>();
+    layers.add(new Convolution("conv1", channels, 3, 2, 1, false, true, KaimingUniform.DEFAULT));
+    layers.add(new BatchNorm("bn1"));
+    layers.add(new Relu());
+    for (int block = 1; block <= 4; block++) {
+      String prefix = "block" + block + ".";
+      layers.add(
+          new DepthwiseConvolution(prefix + "depthwise", 3, 1, 1, false, KaimingUniform.DEFAULT));
+      layers.add(new BatchNorm(prefix + "bn1"));
+      layers.add(new Relu());
+      layers.add(
+          new Convolution(
+              prefix + "pointwise", channels, 1, 1, 0, false, true, KaimingUniform.DEFAULT));
+      layers.add(new BatchNorm(prefix + "bn2"));
+      layers.add(new Relu());
+    }
+    layers.add(new GlobalAveragePool());
+    layers.add(new Flatten());
+    layers.add(new Linear("fc", classes, KaimingUniform.DEFAULT));
+    return layers;
+  }
+
+  /**
+   * LeNet-5 (LeCun et al., "Gradient-Based Learning Applied to Document Recognition", 1998) with
+   * ReLU and max-pooling. It takes 32 x 32 pixels. Smaller images are padded by 2.
+   */
+  private static List<LayerSpec> lenet5(Shape input, int classes) {
+    int padding = Math.min(input.height(), input.width()) < 32 ? 2 : 0;
+    return List.of(
+        new Convolution("conv1", 6, 5, padding, KaimingUniform.DEFAULT),
+        new Relu(),
+        new MaxPool(2),
+        new Convolution("conv2", 16, 5, 0, KaimingUniform.DEFAULT),
+        new Relu(),
+        new MaxPool(2),
+        new Flatten(),
+        new Linear("fc1", 120, KaimingUniform.DEFAULT),
+        new Relu(),
+        new Linear("fc2", 84, KaimingUniform.DEFAULT),
+        new Relu(),
+        new Linear("fc3", classes, KaimingUniform.DEFAULT));
+  }
+
+  /** For tables with ramps. These already bend each column, so small layers are enough. */
+  private static List<LayerSpec> tabular(Shape input, int classes) {
+    return perceptron(64, 32, classes, KaimingUniform.DEFAULT);
+  }
+
+  /** The widest network that a run on a table may grow into. Its mask leaves the neurons in use. */
+  private static List<LayerSpec> elastic(Shape input, int classes) {
+    return perceptron(128, 128, classes, new KaimingUniform(0, Fan.IN));
+  }
+
+  /** For tables under differential privacy, where each further weight gets its own noise. */
+  private static List<LayerSpec> shallow(Shape input, int classes) {
+    return List.of(
+        new Flatten(),
+        new Linear("fc1", 32, KaimingUniform.DEFAULT),
+        new Relu(),
+        new Linear("fc2", classes, KaimingUniform.DEFAULT));
+  }
+
+  /** LeNet-300-100 (LeCun et al., 1998) with ReLU. */
+  private static List<LayerSpec> mlp(Shape input, int classes) {
+    return perceptron(300, 100, classes, KaimingUniform.DEFAULT);
+  }
+
+  private static List<LayerSpec> perceptron(
+      int first, int second, int classes, Initialisation weights) {
+    return List.of(
+        new Flatten(),
+        new Linear("fc1", first, weights),
+        new Relu(),
+        new Linear("fc2", second, weights),
+        new Relu(),
+        new Linear("fc3", classes, weights));
+  }
+}

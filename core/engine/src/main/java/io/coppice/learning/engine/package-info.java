@@ -1,4 +1,0 @@
-/**
- * Forward and backward passes under a mask. Each layer chooses between dense and sparse kernels.
- */
-package io.coppice.learning.engine;

@@ -1,2 +1,0 @@
-/** Describes networks: layers, losses and initial weights. The engine computes them. */
-package io.coppice.learning.nn;

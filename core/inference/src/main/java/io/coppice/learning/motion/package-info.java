@@ -1,2 +1,0 @@
-/** Finds what moves in front of a fixed camera, and follows it. It needs no model. */
-package io.coppice.learning.motion;

@@ -1,5 +1,0 @@
-/** Uses a trained model in other programs. It needs neither Kafka nor a connection. */
-@NullMarked
-package io.coppice.learning.predict;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,66 @@
+package io.coppice.pruning;
+
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
+
+import io.coppice.engine.model.ParameterLayout;
+
+/**
+ * How long a round takes: {@code fixedSeconds + sum over layers of activeWeights[l] x
+ * secondsPerWeight(l)} (T(M) in PruneFL). Biases cost nothing.
+ *
+ * @param name where the numbers come from
+ * @param fixedSeconds seconds that do not depend on the mask, at least 0
+ * @param communicationSecondsPerWeight seconds to send one active weight up and down, at least 0
+ * @param computationSecondsPerWeight one entry per prunable layer: seconds to compute with one
+ *     active weight in all local steps of a round, at least 0
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record CostModel(
+    String name,
+    double fixedSeconds,
+    double communicationSecondsPerWeight,
+    double[] computationSecondsPerWeight) {
+
+  /** Number of prunable layers. */
+  public int layers() {
+    return computationSecondsPerWeight.length;
+  }
+
+  /** Seconds per round for one active weight of a prunable layer. */
+  public double secondsPerWeight(int layer) {
+    return communicationSecondsPerWeight + computationSecondsPerWeight[layer];
+  }
+
+  /** Seconds of a round under a mask with these numbers of active weights. */
+  public double roundSeconds(int[] activeWeights) {
+    double seconds = fixedSeconds;
+    for (int l = 0; l < activeWeights.length; l++) {
+      seconds += activeWeights[l] * secondsPerWeight(l);
+    }
+    return seconds;
+  }
+
+  /**
+   * Checks that the model fits a network.
+   *
+   * @throws IllegalArgumentException if it has other layers, or a weight costs nothing: then
+   *     pruning it would be pointless
+   */
+  void checkFits(ParameterLayout layout) {
+    checkArgument(
+        layers() == layout.prunable().size(),
+        "The cost model %s is made for %d prunable layers, but the model has %d.",
+        name,
+        layers(),
+        layout.prunable().size());
+    for (int l = 0; l < layers(); l++) {
+      double seconds = secondsPerWeight(l);
+      if (!(seconds > 0 && seconds < Double.POSITIVE_INFINITY)) {
+        throw illegal(
+            "Cost model %s: a weight of layer %s takes %s seconds; it must take more than 0.",
+            name, layout.prunable().get(l).layer(), seconds);
+      }
+    }
+  }
+}

@@ -1,0 +1,71 @@
+package io.coppice.pruning;
+
+/**
+ * Finds the value of a given rank without sorting. The bits of a non-negative float sort like the
+ * float, so three histograms over 11, 10 and 10 of its 31 bits find it in linear time.
+ */
+final class RadixSelect {
+
+  private static final int[] SHIFT = {20, 10, 0};
+  private static final int[] BUCKETS = {1 << 11, 1 << 10, 1 << 10};
+
+  /**
+   * Tells the largest of some values.
+   *
+   * @param least bits of the smallest of them
+   * @param ties how many of the values that equal it belong to them
+   */
+  record Largest(int least, int ties) {
+
+    /**
+     * The {@code count} largest.
+     *
+     * @param values bits of non-negative floats
+     */
+    static Largest of(int[] values, int count) {
+      if (count == 0) {
+        return new Largest(Integer.MAX_VALUE, 0);
+      }
+      int least = Float.floatToRawIntBits(select(values.clone(), values.length - count));
+      int above = 0;
+      for (int value : values) {
+        above += value > least ? 1 : 0;
+      }
+      return new Largest(least, count - above);
+    }
+  }
+
+  private RadixSelect() {}
+
+  /**
+   * The value of rank {@code rank}.
+   *
+   * @param values bits of non-negative floats; overwritten
+   * @param rank from 0, the smallest, to {@code values.length - 1}
+   */
+  static float select(int[] values, int rank) {
+    int count = values.length;
+    int selected = 0;
+    for (int pass = 0; pass < SHIFT.length; pass++) {
+      int shift = SHIFT[pass];
+      int digits = BUCKETS[pass] - 1;
+      int[] histogram = new int[BUCKETS[pass]];
+      for (int i = 0; i < count; i++) {
+        histogram[(values[i] >>> shift) & digits]++;
+      }
+      int bucket = 0;
+      while (rank >= histogram[bucket]) {
+        rank -= histogram[bucket++];
+      }
+      selected |= bucket << shift;
+      int left = 0;
+      for (int i = 0; i < count; i++) {
+        if (((values[i] >>> shift) & digits) == bucket) {
+          values[left++] = values[i];
+        }
+      }
+      count = left;
+    }
+    return Float.intBitsToFloat(selected);
+  }
+}

@@ -1,0 +1,94 @@
+package io.coppice.pruning;
+
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.engine.nn.LayerStack;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** Connects units with masks and models. A cut unit has no active weight that makes or reads it. */
+public record UnitMasks(Units units, ParameterLayout layout) {
+
+  /**
+   * The importance of every unit: the sum of (w x dw)² over all weights w that read it.
+   *
+   * @param before the model before a round
+   * @param delta what the round added to it
+   */
+  public double[] importance(float[] before, float[] delta) {
+    double[] importance = new double[units.count()];
+    for (Units.Layer layer : units.layers()) {
+      ParameterTensor weight = layout.find(layer.name(), Role.WEIGHT).orElseThrow();
+      int length = layer.read().length * layer.kernel();
+      for (int row = weight.offset(); length > 0 && row < weight.end(); row += length) {
+        for (int i = 0; i < length; i++) {
+          double product = (double) before[row + i] * (double) delta[row + i];
+          importance[layer.read()[i / layer.kernel()]] += product * product;
+        }
+      }
+    }
+    return importance;
+  }
+
+  /** The units that any active weight reads, and those that are never cut. */
+  public BitSet active(Mask mask) {
+    BitSet active = new BitSet();
+    units.groups().stream()
+        .filter(Units.Group::fixed)
+        .flatMapToInt(group -> Arrays.stream(group.units()))
+        .forEach(active::set);
+    for (int l = 0; l < layout.prunable().size(); l++) {
+      Units.Layer layer = layer(layout.prunable().get(l));
+      BitSet bits = mask.bits(l);
+      int length = layer.read().length * layer.kernel();
+      BitSet inAnyRow = new BitSet();
+      for (int row = 0; row < layer.made().length; row++) {
+        inAnyRow.or(bits.get(row * length, (row + 1) * length));
+      }
+      inAnyRow.stream().forEach(i -> active.set(layer.read()[i / layer.kernel()]));
+    }
+    return active;
+  }
+
+  private Units.Layer layer(ParameterTensor weight) {
+    return units.layers().stream()
+        .filter(layer -> layer.name().equals(weight.layer()))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /** The mask that leaves only the first {@code width} units of each hidden layer. */
+  public static Mask ofWidth(LayerStack stack, int width) {
+    Units units = Units.of(stack);
+    BitSet active = new BitSet();
+    for (Units.Group group : units.groups()) {
+      Arrays.stream(group.units())
+          .limit(group.fixed() ? Long.MAX_VALUE : width)
+          .forEach(active::set);
+    }
+    return new UnitMasks(units, stack.layout()).mask(active);
+  }
+
+  /** The mask that cuts all other units. */
+  public Mask mask(BitSet active) {
+    List<BitSet> bits = new ArrayList<>();
+    for (ParameterTensor tensor : layout.prunable()) {
+      Units.Layer layer = layer(tensor);
+      BitSet own = new BitSet(tensor.size());
+      int length = layer.columns() * layer.kernel();
+      int[] read = IntStream.range(0, length).filter(i -> layer.isRead(i, active)).toArray();
+      for (int row = 0; row < layer.made().length; row++) {
+        for (int i = 0; i < read.length && active.get(layer.made()[row]); i++) {
+          own.set(row * length + read[i]);
+        }
+      }
+      bits.add(own);
+    }
+    return Mask.of(layout, bits);
+  }
+}

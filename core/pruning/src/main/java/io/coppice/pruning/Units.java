@@ -1,0 +1,332 @@
+package io.coppice.pruning;
+
+import io.coppice.engine.nn.LayerSpec;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Shape;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The units of a network: the channels of its convolutions and the neurons of its linear layers.
+ * Cutting a unit really shrinks the tensors of the layers that make or read it.
+ *
+ * <p>Some units can only be cut together with others. A residual block adds two values, so the same
+ * units must remain in both: they are one unit with two makers. A <em>group</em> is a set of units
+ * that are made and read by the same layers, so a decision chooses among them.
+ *
+ * @param rows by the name of a layer, the unit of every row of its tensors
+ */
+public record Units(int count, List<Layer> layers, List<Group> groups, Map<String, int[]> rows) {
+
+  /**
+   * A layer with weights.
+   *
+   * @param made the unit of every row of its weight
+   * @param read the unit of every column; empty for a depthwise convolution, whose kernels belong
+   *     to the units that they make
+   * @param kernel number of weights for each row and column
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  public record Layer(String name, int[] made, int[] read, int kernel) {
+
+    /** Number of columns of the weight, at least 1. */
+    int columns() {
+      return Math.max(1, read.length);
+    }
+
+    /**
+     * Whether a weight reads one of these units.
+     *
+     * @param index of the weight in its row
+     */
+    boolean isRead(int index, BitSet units) {
+      return read.length == 0 || units.get(read[index / kernel]);
+    }
+  }
+
+  /**
+   * Units to choose among.
+   *
+   * @param fixed whether all must stay
+   * @param channels whether a convolution makes them
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  public record Group(int[] units, boolean fixed, boolean channels) {
+
+    /** Runtimes compute channels in blocks of this size. */
+    private static final int BLOCK = 8;
+
+    /** What is left of the units should be a multiple of this. */
+    public int block() {
+      return channels && units.length >= 2 * BLOCK ? BLOCK : 1;
+    }
+  }
+
+  /** The units of a network. */
+  public static Units of(LayerStack stack) {
+    Builder builder = new Builder();
+    int[] output = builder.chain(stack, builder.input(stack.input().channels()));
+    builder.fix(output);
+    return builder.build();
+  }
+
+  /** Whether a layer is one of {@link #layers}. */
+  public boolean hasWeights(String name) {
+    return layers.stream().anyMatch(layer -> layer.name.equals(name));
+  }
+
+  /** The unit of every row of a layer's tensors. */
+  public int[] rows(String layer) {
+    return rows.get(layer);
+  }
+
+  /** Adds units, so that every group has at least one, and whole blocks of channels. */
+  BitSet filled(BitSet needed) {
+    BitSet filled = (BitSet) needed.clone();
+    for (Group group : groups) {
+      int present = (int) Arrays.stream(group.units).filter(filled::get).count();
+      int wanted = Math.max(1, Math.ceilDiv(present, group.block())) * group.block();
+      Arrays.stream(group.units)
+          .filter(unit -> !filled.get(unit))
+          .limit(Math.max(0, wanted - present))
+          .forEach(filled::set);
+    }
+    return filled;
+  }
+
+  /** The network with only these units, at least one of every group. */
+  LayerStack only(BitSet kept, LayerStack full) {
+    return new LayerStack(full.input(), only(kept, full.layers()));
+  }
+
+  private List<LayerSpec> only(BitSet kept, List<LayerSpec> specs) {
+    return specs.stream().map(spec -> only(kept, spec)).toList();
+  }
+
+  private LayerSpec only(BitSet kept, LayerSpec spec) {
+    return switch (spec) {
+      case LayerSpec.Convolution own -> own.withOutputs(rows(kept, own.name()));
+      case LayerSpec.Linear own -> own.withOutputs(rows(kept, own.name()));
+      case LayerSpec.Branching own ->
+          own.withBranches(own.branches().stream().map(branch -> only(kept, branch)).toList());
+      default -> spec;
+    };
+  }
+
+  private int rows(BitSet kept, String layer) {
+    return (int) Arrays.stream(rows(layer)).filter(kept::get).count();
+  }
+
+  /**
+   * Collects units from the input to the output. A value is an array with the unit of each of its
+   * channels or features.
+   */
+  static final class Builder {
+
+    /** By unit, another one that it is the same as; itself if there is none. */
+    private final List<Integer> same = new ArrayList<>();
+
+    /** By unit, the first group that it was in. */
+    private final List<Integer> groupOf = new ArrayList<>();
+
+    private final List<Integer> sameGroup = new ArrayList<>();
+    private final List<Boolean> fixed = new ArrayList<>();
+    private final List<Boolean> channels = new ArrayList<>();
+    private final List<Layer> layers = new ArrayList<>();
+    private final Map<String, int[]> rows = new HashMap<>();
+
+    int[] input(int size) {
+      int[] value = added(size, false);
+      fix(value);
+      return value;
+    }
+
+    private int[] added(int size, boolean areChannels) {
+      int group = sameGroup.size();
+      sameGroup.add(group);
+      fixed.add(false);
+      channels.add(areChannels);
+      int[] value = new int[size];
+      for (int i = 0; i < size; i++) {
+        value[i] = same.size();
+        same.add(value[i]);
+        groupOf.add(group);
+      }
+      return value;
+    }
+
+    /**
+     * A convolution or linear layer.
+     *
+     * @param prunable if not, masks cannot cut the units that it makes and reads
+     */
+    int[] weights(
+        String name, int[] read, int outputs, int kernel, boolean convolution, boolean prunable) {
+      int[] made = added(outputs, convolution);
+      layers.add(new Layer(name, made, read, kernel));
+      rows.put(name, made);
+      if (!prunable) {
+        fix(read);
+        fix(made);
+      }
+      return made;
+    }
+
+    int[] depthwise(String name, int[] value, int kernel) {
+      layers.add(new Layer(name, value, new int[0], kernel));
+      rows.put(name, value);
+      return value;
+    }
+
+    /** Every unit becomes several neighbouring values. */
+    int[] flattened(int[] value, int positions) {
+      int[] flat = new int[value.length * positions];
+      Arrays.setAll(flat, i -> value[i / positions]);
+      return flat;
+    }
+
+    /** Values of which each is computed from one of both sides. */
+    int[] joined(int[] a, int[] b) {
+      for (int i = 0; i < a.length; i++) {
+        int first = root(same, a[i]);
+        int second = root(same, b[i]);
+        same.set(Math.max(first, second), Math.min(first, second));
+        int group = root(sameGroup, groupOf.get(a[i]));
+        int other = root(sameGroup, groupOf.get(b[i]));
+        boolean isFixed = fixed.get(group) || fixed.get(other);
+        boolean areChannels = channels.get(group) || channels.get(other);
+        int left = Math.min(group, other);
+        sameGroup.set(Math.max(group, other), left);
+        fixed.set(left, isFixed);
+        channels.set(left, areChannels);
+      }
+      return a;
+    }
+
+    void fix(int[] value) {
+      for (int unit : value) {
+        fixed.set(root(sameGroup, groupOf.get(unit)), true);
+      }
+    }
+
+    private static int root(List<Integer> parents, int member) {
+      int root = member;
+      while (parents.get(root) != root) {
+        root = parents.get(root);
+      }
+      return root;
+    }
+
+    int[] chain(LayerStack stack, int[] input) {
+      int[] value = input;
+      for (int i = 0; i < stack.layers().size(); i++) {
+        value = layer(stack.layers().get(i), stack.input(i), stack.output(i), value);
+      }
+      return value;
+    }
+
+    private int[] layer(LayerSpec spec, Shape in, Shape out, int[] value) {
+      return switch (spec) {
+        case LayerSpec.Convolution own ->
+            weights(
+                own.name(),
+                value,
+                own.outputs(),
+                own.rows().size() * own.columns().size(),
+                true,
+                own.prunable());
+        case LayerSpec.Linear own ->
+            weights(own.name(), value, own.outputs(), 1, false, own.prunable());
+        case LayerSpec.DepthwiseConvolution own ->
+            depthwise(own.name(), value, own.rows().size() * own.columns().size());
+        case LayerSpec.BatchNorm own -> {
+          rows.put(own.name(), value);
+          yield value;
+        }
+        case LayerSpec.LayerNorm own -> {
+          rows.put(own.name(), flattened(value, in.positions()));
+          fix(value);
+          yield value;
+        }
+        case LayerSpec.GroupNorm own -> {
+          rows.put(own.name(), value);
+          fix(value);
+          yield value;
+        }
+        case LayerSpec.Flatten _ -> flattened(value, in.positions());
+        case LayerSpec.Relu _,
+            LayerSpec.Activation _,
+            LayerSpec.MaxPool _,
+            LayerSpec.AveragePool _,
+            LayerSpec.GlobalAveragePool _,
+            LayerSpec.Pad _ ->
+            value;
+        case LayerSpec.Scaling _ -> {
+          fix(value);
+          yield value;
+        }
+        case LayerSpec.Rearrangement _ -> {
+          fix(value);
+          yield input(out.channels());
+        }
+        case LayerSpec.Branching own -> {
+          List<int[]> results =
+              own.stacks(in).stream().map(branch -> chain(branch, value)).toList();
+          yield own instanceof LayerSpec.Concatenation
+              ? results.stream().flatMapToInt(Arrays::stream).toArray()
+              : joined(results.getFirst(), results.getLast());
+        }
+      };
+    }
+
+    Units build() {
+      int[] numbers = new int[same.size()];
+      int count = 0;
+      Map<Integer, List<Integer>> members = new TreeMap<>();
+      for (int unit = 0; unit < numbers.length; unit++) {
+        int root = root(same, unit);
+        int group = root(sameGroup, groupOf.get(unit));
+        if (root == unit) {
+          numbers[unit] = count++;
+          members.computeIfAbsent(group, _ -> new ArrayList<>()).add(numbers[unit]);
+        } else {
+          numbers[unit] = numbers[root];
+        }
+      }
+      List<Group> groups =
+          members.entrySet().stream()
+              .map(
+                  entry ->
+                      new Group(
+                          entry.getValue().stream().mapToInt(unit -> unit).toArray(),
+                          fixed.get(entry.getKey()),
+                          channels.get(entry.getKey())))
+              .toList();
+      Map<String, int[]> numbered = new LinkedHashMap<>();
+      rows.forEach((name, value) -> numbered.put(name, numbered(value, numbers)));
+      return new Units(
+          count,
+          layers.stream()
+              .map(
+                  layer ->
+                      new Layer(
+                          layer.name,
+                          numbered(layer.made, numbers),
+                          numbered(layer.read, numbers),
+                          layer.kernel))
+              .toList(),
+          groups,
+          numbered);
+    }
+
+    private static int[] numbered(int[] value, int[] numbers) {
+      return Arrays.stream(value).map(unit -> numbers[unit]).toArray();
+    }
+  }
+}

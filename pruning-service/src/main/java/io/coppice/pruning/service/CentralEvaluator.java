@@ -1,0 +1,166 @@
+package io.coppice.pruning.service;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
+import io.coppice.engine.model.Mask;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.IgnoredLog;
+import io.coppice.run.log.RunRecords;
+import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.RunFollower;
+import io.coppice.run.model.RunFollower.Start;
+import io.coppice.run.view.MetricsSummary;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.RunContext;
+import io.coppice.schemas.Topic;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Evaluates a run's model on a test set in the rounds that ask for it, and writes the result to
+ * {@code metrics}. It folds the model for itself, so it never delays training.
+ */
+final class CentralEvaluator extends RunWorker {
+
+  /** Who evaluates, in {@link RoundEvaluated#getEvaluator}. */
+  static final String NAME = EvaluationRecords.EVALUATOR;
+
+  private static final Logger LOG = LoggerFactory.getLogger(CentralEvaluator.class);
+
+  private final Supplier<Dataset> source;
+  private final Set<Integer> evaluated = new HashSet<>();
+  private final EarlyStopping patience;
+  private Evaluator evaluator;
+  private Dataset test;
+
+  CentralEvaluator(
+      EventLog log,
+      RunDefinition run,
+      PruningMetrics metrics,
+      Semaphore historyReaders,
+      Supplier<Dataset> source) {
+    super(log, run, metrics, historyReaders);
+    this.source = source;
+    this.patience = new EarlyStopping(run);
+  }
+
+  @Override
+  String name() {
+    return NAME;
+  }
+
+  @Override
+  void work() {
+    readWhatWasEvaluated();
+    RunState state = log.state(run);
+    if (state.isOver() && (state.closedRounds() == 0 || evaluated.contains(state.lastRound()))) {
+      return; // its test data may be gone
+    }
+    try {
+      test = run.preprocess(source.get());
+    } catch (DataFormatException e) {
+      if (state.isOver()) {
+        return; // nobody waits for the data to be corrected
+      }
+      throw e;
+    }
+    try (Evaluator open = run.evaluator()) {
+      evaluator = open;
+      super.work();
+    }
+  }
+
+  @Override
+  RunFollower follow() {
+    readWhatWasEvaluated(); // a predecessor could write more until this worker's writer fenced it
+    Start start = lacksStart() ? Start.INITIAL_MODEL : Start.NEWEST_CHECKPOINT;
+    return new RunFollower(log, run, FoldDetail.MODEL, start, this);
+  }
+
+  /** Rounds are compared with the model that the run began with, even if they were faster. */
+  private boolean lacksStart() {
+    return evaluated.isEmpty() && run.firstRound() == 0 && run.isEvaluated(-1);
+  }
+
+  /**
+   * The checkpoint that it starts from may be a model that a predecessor did not evaluate. And an
+   * early end makes a round the last one after it was folded.
+   */
+  @Override
+  void polled() {
+    if (follower.fold().hasModel()) {
+      evaluateIfDue(follower.fold().nextRound() - 1);
+    }
+    if (follower.isCaughtUp() && follower.lag() == 0) {
+      LockSupport.parkNanos(POLL.toNanos()); // no round waits for it, so it reads in batches
+    }
+  }
+
+  @Override
+  boolean isDone() {
+    return follower.fold().hasModel() && follower.fold().nextRound() > follower.state().lastRound();
+  }
+
+  private void readWhatWasEvaluated() {
+    RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog(metrics::ignored));
+    log.read(
+        run,
+        Topic.METRICS,
+        run.since(),
+        entry -> records.metric(entry).map(MetricEntry::getEvent).ifPresent(this::takeNote));
+  }
+
+  private void takeNote(Object observed) {
+    if (observed instanceof RoundEvaluated found
+        && found.getEvaluator().equals(NAME)
+        && evaluated.add(found.getRound())) {
+      patience.take(found);
+      metrics.evaluated(run.id(), found);
+    }
+  }
+
+  private void evaluateIfDue(int round) {
+    boolean isLast =
+        round >= 0 && follower.state().isOver() && round == follower.state().lastRound();
+    if (!(isLast || run.isEvaluated(round)) || stopped || !evaluated.add(round)) {
+      return;
+    }
+    try (RunContext _ = RunContext.of(run.id(), round)) {
+      evaluate(round, follower.fold().parameters(), follower.fold().mask());
+    }
+  }
+
+  private void evaluate(int round, float[] parameters, Mask mask) {
+    long start = System.nanoTime();
+    Evaluation result = evaluator.evaluate(parameters, mask, test);
+    RoundEvaluated event = EvaluationRecords.toLog(run, round, NAME, result, mask.density(), start);
+    writer.begin();
+    writer.sendMetric(log.serdes(), event);
+    // In the same transaction: a successor that finds the evaluation need not ask again.
+    patience.take(event).ifPresent(this::finish);
+    writer.commit();
+    metrics.evaluated(run.id(), event);
+    LOG.info("run {} round {}: {}", run.id(), round, new MetricsSummary(run, event));
+  }
+
+  @Override
+  public void folded(FoldedRound round) {
+    if (round.round() == 0 && lacksStart()) {
+      evaluated.add(-1);
+      evaluate(-1, round.before(), round.mask());
+    }
+    evaluateIfDue(round.round());
+  }
+}

@@ -1,0 +1,136 @@
+package io.coppice.pruning.service;
+
+import static io.coppice.common.Preconditions.unless;
+
+import io.coppice.common.Figures;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.view.MetricsSummary;
+import io.coppice.schemas.RoundEvaluated;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Notices when a run has not improved for {@code evaluation.patience} rounds, or keeps getting
+ * worse. A cut lowers the score for a while, so the comparison starts again after each one.
+ */
+final class EarlyStopping {
+
+  /** Smaller gains are no progress. They may add up, though. */
+  private static final double MIN_GAIN = 0.001;
+
+  /** The same as a share of the loss, which shows progress where a score only jumps. */
+  private static final double MIN_FALL = 0.005;
+
+  /** A model is cut when its density has fallen to this share. */
+  private static final double CUT = 0.95;
+
+  private final RunDefinition run;
+  private final int patience;
+
+  /** Until this round, the model is larger than what the run is for. */
+  private int lastPruning;
+
+  /** The best evaluation before the last cut; null if there was none. */
+  private MetricsSummary beforeCut;
+
+  /** The first, best and latest evaluation since then; null before the first. */
+  private MetricsSummary first;
+
+  private MetricsSummary best;
+  private MetricsSummary previous;
+  private double lowestLoss;
+  private int lastProgress;
+  private boolean ended;
+
+  EarlyStopping(RunDefinition run) {
+    this.run = run;
+    this.patience = run.definition().getEvaluation().getPatience();
+    MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    this.lastPruning = patience == 0 ? -1 : policy.lastPruning(run.definition());
+  }
+
+  /**
+   * Takes the next evaluation.
+   *
+   * @return why the run should end; empty if it should not, or was told before
+   */
+  Optional<String> take(RoundEvaluated evaluated) {
+    int round = evaluated.getRound();
+    if (patience == 0 || ended || round < 0 || round == run.lastRound()) {
+      return Optional.empty();
+    }
+    MetricsSummary now = new MetricsSummary(run, evaluated);
+    boolean isCut = first != null && evaluated.getDensity() < CUT * first.evaluated().getDensity();
+    if (isCut) {
+      noteCut(round);
+    }
+    if (first == null || isCut || first.round() <= lastPruning) {
+      first = now;
+      best = now;
+      previous = now;
+      lowestLoss = now.loss();
+      lastProgress = round;
+    }
+    noteProgress(now);
+    Optional<String> reason = reasonToEnd(now).filter(_ -> !isInDip(now));
+    previous = now;
+    ended = reason.isPresent();
+    return reason;
+  }
+
+  private void noteCut(int round) {
+    beforeCut = beforeCut != null && beforeCut.score() > best.score() ? beforeCut : best;
+    if (hasPolicy(UnitPruning.NAME)) {
+      // Its schedule leaves room for a late first cut, which is no longer needed.
+      int rest = (UnitPruning.DECISIONS - 1) * run.decisions().every();
+      lastPruning = Math.min(lastPruning, round - 1 + rest);
+    }
+  }
+
+  private void noteProgress(MetricsSummary now) {
+    if (now.score() > best.score() + MIN_GAIN) {
+      best = now;
+      lastProgress = now.round();
+    }
+    if (now.loss() < lowestLoss * (1 - MIN_FALL)) {
+      lowestLoss = now.loss();
+      lastProgress = now.round();
+    }
+  }
+
+  private Optional<String> reasonToEnd(MetricsSummary now) {
+    String score = Figures.decimals(best.score(), 4);
+    int stalled = now.round() - lastProgress;
+    // Two clear steps down, because scores swing while the partners' data pull in different ways.
+    if (previous.scoresClearlyBelow(best)
+        && now.scoresClearlyBelow(previous)
+        && 2 * stalled >= patience) {
+      return Optional.of(
+          "%s keeps falling from %s in round %d".formatted(now.scoreName(), score, best.round()));
+    }
+    boolean mayStartLate = best.isGuessing(1) && 2 * now.round() < run.lastRound();
+    return unless(
+        stalled < patience || mayStartLate,
+        "no better %s than %s since round %d",
+        now.scoreName(),
+        score,
+        best.round());
+  }
+
+  /** Whether the model has yet to recover from a cut, or the next evaluation will show one. */
+  private boolean isInDip(MetricsSummary now) {
+    int every = run.definition().getEvaluation().getEvery();
+    boolean isAboutToBeCut =
+        hasPolicy(PruneFl.NAME)
+            && run.decisions().every() > every
+            && IntStream.range(now.round(), now.round() + every).anyMatch(run::newMaskAfter);
+    return isAboutToBeCut || (beforeCut != null && best.scoresClearlyBelow(beforeCut));
+  }
+
+  private boolean hasPolicy(String name) {
+    return run.definition().getPruning().getPolicy().equals(name);
+  }
+}

@@ -1,0 +1,373 @@
+package io.coppice.pruning.service;
+
+import io.coppice.engine.model.Mask;
+import io.coppice.pruning.CostModel;
+import io.coppice.run.LogTensors;
+import io.coppice.run.NoisyScore;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.IgnoredRecord;
+import io.coppice.run.log.RunRecords;
+import io.coppice.run.model.Checkpoints;
+import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialMask;
+import io.coppice.run.model.InitialModel;
+import io.coppice.run.model.ModelFold;
+import io.coppice.run.model.RunFollower;
+import io.coppice.run.model.RunFollower.Start;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
+import io.coppice.run.validation.Steering;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.CostCoefficients;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.MaskDecisionFigures;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundValidated;
+import io.coppice.schemas.RunContext;
+import io.coppice.schemas.SumSkipped;
+import io.coppice.schemas.Topic;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
+import org.apache.avro.specific.SpecificRecord;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Publishes the masks and checkpoints of one run: folds its aggregates and publishes what is due.
+ * What is due follows from the log alone, so after a crash a successor resumes where the log ends.
+ */
+final class RunPublisher extends RunWorker {
+
+  private static final Logger LOG = LoggerFactory.getLogger(RunPublisher.class);
+
+  /**
+   * A new mask comes without a checkpoint if the last one is at most this many rounds old, or as
+   * old as the run allows.
+   */
+  private static final int CHECKPOINT_DISTANCE = 10;
+
+  private final Decider decider;
+
+  /** What is to be published after a folded round; null if nothing is. */
+  private Due due;
+
+  /** The skipped sums and validation scores in the log; null until one is due. */
+  private Set<Object> reported;
+
+  private boolean checkpointDue;
+  private int newestCheckpointRound = Integer.MIN_VALUE;
+  private long bytesUpShown;
+  private long bytesDownShown;
+
+  /**
+   * @param mask the next one
+   * @param decision the policy's; null if initial pruning has proposed the mask
+   * @param cost what it was decided with if that was measured, else null
+   */
+  private record Due(
+      RoundClosed closed, Mask mask, PruningDecision decision, CostCoefficients cost) {}
+
+  RunPublisher(EventLog log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
+    super(log, run, metrics, historyReaders);
+    this.decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
+  }
+
+  @Override
+  String name() {
+    return "pruning";
+  }
+
+  @Override
+  RunFollower follow() {
+    return new RunFollower(log, run, FoldDetail.DECISIONS, start(), this);
+  }
+
+  @Override
+  void polled() {
+    publishWhatIsDue();
+    showTraffic();
+  }
+
+  private void showTraffic() {
+    long up = writer.bytesWritten();
+    long down = follower.bytesRead();
+    metrics.traffic(run.id(), follower.lag(), up - bytesUpShown, down - bytesDownShown);
+    bytesUpShown = up;
+    bytesDownShown = down;
+    metrics.closed(run.id(), follower.state().lastClosedRound());
+    if (follower.fold().hasModel()) {
+      metrics.folded(run.id(), follower.fold().nextRound() - 1);
+    }
+  }
+
+  /** A decider that remembers needs the run from its first round on, until the last decision. */
+  private Start start() {
+    if (!decider.remembers()) {
+      return Start.NEWEST_CHECKPOINT;
+    }
+    int last = Math.min(run.decisions().last(), log.state(run).lastRound());
+    return Checkpoints.newest(log, run).filter(found -> found.round() > last).isPresent()
+        ? Start.NEWEST_CHECKPOINT
+        : Start.INITIAL_MODEL;
+  }
+
+  @Override
+  boolean isDone() {
+    return due == null && newestCheckpointRound() == follower.state().lastRound() + 1;
+  }
+
+  private int newestCheckpointRound() {
+    return Math.max(newestCheckpointRound, follower.newestCheckpointRound());
+  }
+
+  private void publishWhatIsDue() {
+    if (!follower.hasReadHistory()) {
+      return;
+    }
+    if (follower.fold().newestMask() == null) {
+      publishInitialModel();
+    } else if (due != null
+        && follower.fold().newestMask().getEffectiveRound() <= due.closed.getRound()) {
+      publishMask(due);
+      due = null;
+    } else {
+      due = null; // a predecessor has published that mask
+      if (checkpointDue || lacksLastCheckpoint()) {
+        publishCheckpoint();
+      }
+    }
+  }
+
+  private boolean lacksLastCheckpoint() {
+    int afterLast = follower.state().lastRound() + 1;
+    return follower.fold().hasModel()
+        && follower.fold().nextRound() == afterLast
+        && newestCheckpointRound() < afterLast;
+  }
+
+  private void publishInitialModel() {
+    float[] parameters = InitialModel.of(log, run);
+    Mask initial = InitialMask.of(log, run, parameters);
+    MaskPublished mask = mask(0, run.firstRound(), MaskOrigin.INITIAL, initial);
+    List<Long> fromStart = Collections.nCopies(writer.partitions(Topic.AGGREGATES), 0L);
+    write(mask, Checkpoints.cut(run, run.firstRound(), 0, parameters, fromStart));
+    LOG.info(
+        "run {}: published the initial model, {} parameters, density {}",
+        run.id(),
+        parameters.length,
+        percent(initial));
+    // Until the follower has read this back it would be published again.
+    while (!stopped && follower.fold().newestMask() == null) {
+      follower.poll(Duration.ofMillis(250));
+    }
+  }
+
+  private void publishMask(Due round) {
+    try (RunContext _ = RunContext.of(run.id(), round.closed.getRound())) {
+      MaskPublished published =
+          mask(
+              follower.fold().maskVersion() + 1,
+              round.closed.getRound() + 1,
+              round.decision == null ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION,
+              round.mask);
+      if (round.decision != null) {
+        addDecision(published, round);
+      }
+      boolean withCheckpoint = needsCheckpoint(published.getEffectiveRound());
+      write(published, withCheckpoint ? checkpointUnder(published) : List.of());
+      LOG.info(
+          "run {} round {}: mask {} has density {} ({})",
+          run.id(),
+          round.closed.getRound(),
+          published.getVersion(),
+          percent(round.mask),
+          reason(published.getDecision()));
+    }
+  }
+
+  private Due decide(FoldedRound round) {
+    MaskPublished published = follower.fold().mask(follower.fold().maskVersion() + 1);
+    if (published != null && !decider.remembers()) {
+      return null;
+    }
+    Optional<CostCoefficients> measured =
+        published == null && run.fleetQuantile().isPresent()
+            ? FleetCost.of(run, Fleet.of(log, run))
+            : Optional.empty();
+    CostModel cost =
+        published != null
+            ? run.cost(published)
+            : measured.map(RunDefinition::cost).orElseGet(run::cost);
+    long start = System.nanoTime();
+    PruningDecision decision = decider.decide(round.outcome(run, cost));
+    metrics.decided(run.id(), System.nanoTime() - start);
+    return published != null
+        ? null
+        : new Due(round.closed(), decision.mask(), decision, measured.orElse(null));
+  }
+
+  private void addDecision(MaskPublished published, Due round) {
+    published.setDecision(round.decision.changesSince(follower.fold().mask()));
+    published.setCost(round.cost);
+    published.setFigures(round.decision.toLog());
+    OptionalDouble probed = round.decision.probeDensity();
+    published.setProbeDensity(probed.isEmpty() ? null : probed.getAsDouble());
+  }
+
+  private static String reason(MaskDecisionFigures decision) {
+    return decision == null
+        ? "initial pruning"
+        : String.format(
+            "removed %s, regrown %s; %s",
+            decision.getRemoved(), decision.getRegrown(), decision.getStopReason());
+  }
+
+  private boolean needsCheckpoint(int round) {
+    int every = run.definition().getCheckpointEvery();
+    int distance = run.isSteered() ? every : Math.min(CHECKPOINT_DISTANCE, every);
+    return round > follower.state().lastRound() || round - newestCheckpointRound() >= distance;
+  }
+
+  private void publishCheckpoint() {
+    ModelFold fold = follower.fold();
+    write(
+        null,
+        Checkpoints.cut(
+            run,
+            fold.nextRound(),
+            fold.maskVersion(),
+            fold.checkpoint(),
+            follower.aggregatePositions()));
+    LOG.info("run {}: published a checkpoint before round {}", run.id(), fold.nextRound());
+  }
+
+  /** The model at the start of the first round under the mask. */
+  private List<CheckpointShard> checkpointUnder(MaskPublished published) {
+    return Checkpoints.cut(
+        run,
+        published.getEffectiveRound(),
+        published.getVersion(),
+        follower.fold().checkpointUnder(published),
+        follower.aggregatePositions());
+  }
+
+  private void write(MaskPublished mask, List<CheckpointShard> checkpoint) {
+    writer.begin();
+    if (mask != null) {
+      mask.setDigest(ContentDigest.of(mask));
+      writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);
+      if (Steering.ends(run, mask)) {
+        finish("the partners' validation error has stopped falling");
+      }
+    }
+    for (CheckpointShard shard : checkpoint) {
+      writer.sendByShard(
+          run,
+          Topic.CHECKPOINTS,
+          log.serdes().checkpoints,
+          LogKeys.checkpoint(run.id(), shard.getShard()),
+          shard.getShard(),
+          shard);
+    }
+    writer.commit();
+    if (!checkpoint.isEmpty()) {
+      newestCheckpointRound = Math.max(newestCheckpointRound, checkpoint.getFirst().getRound());
+      checkpointDue = false;
+    }
+  }
+
+  private MaskPublished mask(int version, int effectiveRound, MaskOrigin origin, Mask mask) {
+    return MaskPublished.newBuilder()
+        .setRunId(run.id())
+        .setVersion(version)
+        .setEffectiveRound(effectiveRound)
+        .setOrigin(origin)
+        .setLayers(LogTensors.toLog(mask))
+        .setActiveParameters(mask.activeParameters())
+        .setDensity(mask.density())
+        .setDigest(ByteBuffer.allocate(0))
+        .build();
+  }
+
+  private static String percent(Mask mask) {
+    return String.format(Locale.ROOT, "%.2f %%", 100 * mask.density());
+  }
+
+  @Override
+  public void maskPublished(MaskPublished published) {
+    metrics.published(
+        run.id(), published.getVersion(), LogTensors.fromLog(run.layout(), published.getLayers()));
+  }
+
+  @Override
+  public void folded(FoldedRound folded) {
+    int round = folded.round();
+    try (RunContext _ = RunContext.of(run.id(), round)) {
+      if (folded.isSkipped()) {
+        LOG.warn("run {} round {}: skipped a sum that is far too long", run.id(), round);
+        publishOnce(new SumSkipped(round));
+      }
+      follower.fold().noisyScore().ifPresent(score -> publish(round, score));
+      if (RunDefinition.isProposal(round)) {
+        due = new Due(folded.closed(), folded.proposed(), null, null);
+      } else if (run.newMaskAfter(round)) {
+        due = decide(folded);
+      }
+      if ((round + 1) % run.definition().getCheckpointEvery() == 0) {
+        checkpointDue = true;
+      }
+    }
+  }
+
+  private void publish(int round, NoisyScore score) {
+    publishOnce(
+        RoundValidated.newBuilder()
+            .setRound(round)
+            .setError(score.error())
+            .setStandardError(score.standardError())
+            .build());
+  }
+
+  /** After a restart, the rounds since the checkpoint are folded again. */
+  private void publishOnce(SpecificRecord event) {
+    if (reported == null) {
+      reported = new HashSet<>();
+      RunRecords records = new RunRecords(log.serdes(), run, _ -> {});
+      log.read(
+          run,
+          Topic.METRICS,
+          run.since(),
+          entry ->
+              records
+                  .metric(entry)
+                  .map(MetricEntry::getEvent)
+                  .filter(old -> old instanceof SumSkipped || old instanceof RoundValidated)
+                  .ifPresent(reported::add));
+    }
+    if (reported.add(event)) {
+      writer.begin();
+      writer.sendMetric(log.serdes(), event);
+      writer.commit();
+    }
+  }
+
+  @Override
+  public void ignored(IgnoredRecord record) {
+    metrics.ignored(record);
+  }
+}

@@ -1,0 +1,129 @@
+package io.coppice.pruning.service;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.model.RunFollower;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.Topic;
+import io.coppice.service.RestartingWorker;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Work on one run: reads its history, then keeps up with it.
+ *
+ * <p>Only a few workers of an instance read history at a time. After a restart there is a worker
+ * for every run in the log, finished ones too. Each holds a model and what it has read ahead, so
+ * without the limit the heap would have to grow with the log.
+ */
+abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Listener {
+
+  /** Enough that short runs need not wait for a long one. */
+  static final int HISTORY_READERS = 4;
+
+  static final Duration POLL = Duration.ofMillis(250);
+
+  private static final Logger LOG = LoggerFactory.getLogger(RunWorker.class);
+
+  final EventLog log;
+  final RunDefinition run;
+  final PruningMetrics metrics;
+  private final Semaphore historyReaders;
+  private boolean readsHistory;
+
+  TransactionalWriter writer;
+  RunFollower follower;
+
+  /**
+   * @param historyReaders shared by all workers of the instance
+   */
+  RunWorker(EventLog log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
+    this.log = log;
+    this.run = run;
+    this.metrics = metrics;
+    this.historyReaders = historyReaders;
+  }
+
+  @Override
+  public final void run() {
+    try {
+      while (!stopped && !readsHistory) {
+        readsHistory = historyReaders.tryAcquire(100, TimeUnit.MILLISECONDS);
+      }
+      if (readsHistory) {
+        work();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (IllegalArgumentException | IllegalStateException e) {
+      // A model of NaN, or missing initial weights. No retry helps, and no round waits any more.
+      RunState state = log.state(run);
+      if (!state.isOver() || (e instanceof IllegalStateException && state.closedRounds() > 0)) {
+        throw e;
+      }
+      LOG.error("run {} has ended, so its failure is not retried: {}", run.id(), e.getMessage());
+    } finally {
+      historyIsRead();
+    }
+  }
+
+  private void historyIsRead() {
+    if (readsHistory) {
+      readsHistory = false;
+      historyReaders.release();
+    }
+  }
+
+  /** Does what is due until there is nothing left to do or it is stopped. */
+  void work() {
+    String transactionalId = log.cluster().topicPrefix() + name() + "-" + run.id();
+    try (TransactionalWriter openWriter =
+            new TransactionalWriter(log.cluster(), transactionalId, run.id());
+        RunFollower openFollower = follow()) {
+      writer = openWriter;
+      follower = openFollower;
+      while (!stopped && !(follower.state().phase() == Phase.FINISHED && isDone())) {
+        follower.poll(POLL);
+        if (follower.hasReadHistory()) {
+          historyIsRead();
+        }
+        polled();
+        if (follower.hasReadHistory()) {
+          progressed();
+        }
+      }
+    }
+  }
+
+  /**
+   * What the transactional id starts with. The id is the run's, so a successor fences this worker.
+   */
+  abstract String name();
+
+  abstract RunFollower follow();
+
+  /** Called several times a second, after the newest records were read. */
+  abstract void polled();
+
+  /** Whether a finished run needs nothing more. */
+  abstract boolean isDone();
+
+  /** Asks the coordinator to end the run, as part of the open transaction. */
+  final void finish(String reason) {
+    writer.sendByRun(
+        Topic.COMMANDS,
+        log.serdes().commands,
+        run.id(),
+        new RunCommand(
+            run.id(), RunAction.FINISH, reason, CentralEvaluator.NAME, Instant.now(), ""));
+    LOG.info("run {} should finish: {}", run.id(), reason);
+  }
+}
