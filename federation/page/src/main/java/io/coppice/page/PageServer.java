@@ -6,6 +6,7 @@ import io.coppice.page.web.PageAccess;
 import io.coppice.run.log.EventLog;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
+import io.micronaut.http.server.netty.NettyEmbeddedServer;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.util.HashMap;
 import java.util.Map;
@@ -20,7 +21,7 @@ public final class PageServer implements AutoCloseable {
 
   private final LiveLog live;
   private final ApplicationContext context;
-  private final EmbeddedServer server;
+  private final NettyEmbeddedServer server;
 
   /** Serves browsers on this machine, if possible on the default port. */
   public static PageServer local(EventLog log) {
@@ -48,8 +49,9 @@ public final class PageServer implements AutoCloseable {
             .environmentPropertySource(false)
             .banner(false)
             .start();
+    this.server = (NettyEmbeddedServer) context.getBean(EmbeddedServer.class);
     try {
-      this.server = context.getBean(EmbeddedServer.class).start();
+      server.start();
     } catch (ServerStartupException e) {
       close();
       throw UserError.failed(
@@ -61,6 +63,7 @@ public final class PageServer implements AutoCloseable {
     Map<String, Object> settings = new HashMap<>();
     settings.put("micronaut.server.host", host);
     settings.put("micronaut.server.port", port == 0 ? -1 : port);
+    settings.put("micronaut.server.netty.parent.shutdown-quiet-period", "0s");
     settings.put("endpoints.all.enabled", false); // management is not public
     String files = "micronaut.router.static-resources.page.";
     settings.put(files + "mapping", "/**");
@@ -73,8 +76,10 @@ public final class PageServer implements AutoCloseable {
     return "http://" + LOOPBACK + ":" + server.getPort();
   }
 
+  /** Returns when the port is free again. */
   @Override
   public void close() {
+    server.stopServerOnly(); // closing the context does not wait for the listener
     context.close();
     live.close();
   }

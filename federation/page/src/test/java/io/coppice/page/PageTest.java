@@ -37,6 +37,9 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URI;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -311,6 +314,16 @@ class PageTest {
       page.waitForFunction(
           "() => document.querySelector('.ledger').textContent.includes('Round 229 closes')");
       assertThat(page.evaluate(state)).isEqualTo(before);
+    }
+  }
+
+  @Test
+  void aClosedServerHasFreedItsPort() throws Exception {
+    for (int attempt = 0; attempt < 10; attempt++) {
+      PageServer server = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
+      URI address = URI.create(server.address());
+      server.close();
+      new ServerSocket(address.getPort(), 1, InetAddress.getByName(address.getHost())).close();
     }
   }
 

@@ -24,6 +24,7 @@ import io.micronaut.context.ApplicationContextBuilder;
 import io.micronaut.http.HttpResponse;
 import io.micronaut.http.MutableHttpResponse;
 import io.micronaut.http.server.exceptions.ServerStartupException;
+import io.micronaut.http.server.netty.NettyEmbeddedServer;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.io.IOException;
@@ -130,6 +131,7 @@ public final class RelayServer implements Service {
   private final LogSerdes serdes;
   private final String topicPrefix;
   private final ApplicationContext http;
+  private final NettyEmbeddedServer server;
   private final AtomicLong quietUntil = new AtomicLong();
 
   /** By partner. */
@@ -155,7 +157,7 @@ public final class RelayServer implements Service {
     this.reads = new Reads(log.cluster(), quotas::follow, failures);
     this.news = new ChangeNotifier(reads.tail(), this::partnerLines);
     this.http = context(endpoint).singletons(this).start();
-    EmbeddedServer server = http.getBean(EmbeddedServer.class);
+    this.server = (NettyEmbeddedServer) http.getBean(EmbeddedServer.class);
     // In a container, the directory for temporary files is memory.
     Path spools = partners.directory().toAbsolutePath().getParent();
     http.getBean(NettyServerCustomizer.Registry.class)
@@ -193,6 +195,8 @@ public final class RelayServer implements Service {
             "micronaut.server.netty.max-initial-line-length",
             16 << 10, // it names partitions
             "micronaut.netty.event-loops.default.shutdown-quiet-period",
+            "0s",
+            "micronaut.server.netty.parent.shutdown-quiet-period",
             "0s",
             "endpoints.all.enabled", // management is not public
             false);
@@ -377,6 +381,7 @@ public final class RelayServer implements Service {
 
   @Override
   public void close() {
+    server.stopServerOnly(); // closing the context does not wait until the port is free
     http.close();
     writes.close();
     reads.close();
