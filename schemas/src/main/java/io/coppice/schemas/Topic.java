@@ -78,6 +78,7 @@ public enum Topic {
       Map<String, String> all = new TreeMap<>(configs);
       if (this != STATE) {
         all.put("message.timestamp.type", "LogAppendTime");
+        all.put(COMPRESSION, "uncompressed");
       }
       all.put(RECORD_BYTES, String.valueOf(recordBytes));
       return all;
@@ -94,6 +95,12 @@ public enum Topic {
   public static final int MIN_RECORD_BYTES = 1 << 20;
 
   static final String RECORD_BYTES = "max.message.bytes";
+
+  /**
+   * A broker limits the size of a record as it stores it. Stored compressed, a few kilobytes could
+   * fill the heap of every reader, again after each restart.
+   */
+  static final String COMPRESSION = "compression.type";
 
   private final String suffix;
   private final Class<? extends SpecificRecord> type;

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumMap;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -159,8 +160,9 @@ public final class TopicCatalogue {
       return new Sizing(shardPartitions, runPartitions, replication.or(() -> other), recordBytes);
     }
 
-    int partitions(Entry topic) {
-      return topic.partitioning() == Topic.Partitioning.BY_SHARD ? shardPartitions : runPartitions;
+    /** Returns the number of partitions of the topics that are partitioned in this way. */
+    public int partitions(Topic.Partitioning partitioning) {
+      return partitioning == Topic.Partitioning.BY_SHARD ? shardPartitions : runPartitions;
     }
   }
 
@@ -180,31 +182,57 @@ public final class TopicCatalogue {
     List<Entry> missing = describe(admin, present);
     // New topics get as many partitions as the existing ones, whatever the sizing says.
     Map<Topic.Partitioning, Integer> partitions = partitions(present, new Findings());
-    int recordBytes = sizing.recordBytes();
-    while (!missing.isEmpty()) {
-      missing = create(admin, missing, sizing, partitions, recordBytes);
-      recordBytes /= 2;
+    for (Iterator<Wish> wishes = Wish.all(sizing).iterator(); !missing.isEmpty(); ) {
+      Wish wish = wishes.next();
+      missing = create(admin, missing, sizing, partitions, wish, wishes.hasNext());
     }
     return check(admin, Duration.ofSeconds(TIMEOUT_SECONDS));
   }
 
-  /** Returns the topics that the cluster has refused, perhaps for the size of their records. */
+  /** The settings of new topics that managed clusters limit. */
+  private record Wish(int recordBytes, boolean setsCompression) {
+
+    /** Best first. */
+    static List<Wish> all(Sizing sizing) {
+      List<Wish> wishes = new ArrayList<>();
+      for (boolean setsCompression : List.of(true, false)) {
+        int bytes = sizing.recordBytes();
+        do {
+          wishes.add(new Wish(bytes, setsCompression));
+          bytes /= 2;
+        } while (bytes >= Topic.MIN_RECORD_BYTES);
+      }
+      return wishes;
+    }
+
+    Map<String, String> configs(Entry topic) {
+      Map<String, String> configs = topic.retention.configs(recordBytes);
+      if (!setsCompression) {
+        configs.remove(Topic.COMPRESSION);
+      }
+      return configs;
+    }
+  }
+
+  /** Returns the topics whose settings the cluster has refused, if another wish may be tried. */
   private static List<Entry> create(
       Admin admin,
       List<Entry> topics,
       Sizing sizing,
       Map<Topic.Partitioning, Integer> partitions,
-      int recordBytes)
+      Wish wish,
+      boolean mayRetry)
       throws InterruptedException {
     List<NewTopic> wanted = new ArrayList<>();
     for (Entry topic : topics) {
-      int count = partitions.getOrDefault(topic.partitioning, sizing.partitions(topic));
+      int count =
+          partitions.getOrDefault(topic.partitioning, sizing.partitions(topic.partitioning));
       wanted.add(
           new NewTopic(topic.name, Optional.of(count), sizing.replication())
-              .configs(topic.retention.configs(recordBytes)));
+              .configs(wish.configs(topic)));
     }
     var created = admin.createTopics(wanted).values();
-    List<Entry> tooLarge = new ArrayList<>();
+    List<Entry> again = new ArrayList<>();
     Findings refused = new Findings();
     for (Entry topic : topics) {
       try {
@@ -217,9 +245,8 @@ public final class TopicCatalogue {
                   topic,
                   "missing, and this user may not create topics; see"
                       + " docs/operations.md#your-own-kafka.");
-          case PolicyViolationException _, InvalidConfigurationException _
-              when recordBytes > Topic.MIN_RECORD_BYTES ->
-              tooLarge.add(topic);
+          case PolicyViolationException _, InvalidConfigurationException _ when mayRetry ->
+              again.add(topic);
           default ->
               throw new IllegalStateException(
                   "Topic " + topic.name + " cannot be created: " + e.getCause().getMessage(),
@@ -228,7 +255,7 @@ public final class TopicCatalogue {
       }
     }
     Failures.throwIf(refused.text(), MismatchException::new);
-    return tooLarge;
+    return again;
   }
 
   /**
@@ -372,6 +399,7 @@ public final class TopicCatalogue {
             faults.add(topic, "%s is %s; it must be at least %s.", key, value, wanted);
           }
         }
+        case Topic.COMPRESSION -> {} // only a risk
         case RETENTION -> {
           if (topic.retention == Topic.Retention.FOREVER
               && Long.parseLong(value) < SHORTEST_RETENTION.toMillis()) {
@@ -392,6 +420,15 @@ public final class TopicCatalogue {
           "records expire after %d days (%s), so export the bundles of runs before then.",
           Duration.ofMillis(Long.parseLong(millis)).toDays(),
           RETENTION);
+    }
+    String compression = value(actual, Topic.COMPRESSION);
+    if (topic.retention != Topic.Retention.STATE && !compression.equals("uncompressed")) {
+      risks.add(
+          topic,
+          "%s is %s, not uncompressed, so one record of a hostile writer can fill the memory of"
+              + " every reader.",
+          Topic.COMPRESSION,
+          compression);
     }
     if (topic.retention.isPermanent()
         && description.partitions().getFirst().replicas().size() > 1

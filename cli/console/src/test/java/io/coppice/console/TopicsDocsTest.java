@@ -57,10 +57,7 @@ class TopicsDocsTest {
     if (topic.retention() != Topic.Retention.FOREVER) {
       settings.remove("retention.ms");
     }
-    int partitions =
-        topic.partitioning() == Topic.Partitioning.BY_SHARD
-            ? Sizing.DEFAULT.shardPartitions()
-            : Sizing.DEFAULT.runPartitions();
+    int partitions = Sizing.DEFAULT.partitions(topic.partitioning());
     return settings.entrySet().stream()
         .map(setting -> "`" + setting + "`")
         .collect(joining(", ", partitions + " | ", ""));

@@ -24,8 +24,12 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.PolicyViolationException;
+import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.server.policy.CreateTopicPolicy;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -52,7 +56,7 @@ class TopicCatalogueTest {
     admin = Admin.create(Map.of("bootstrap.servers", broker.bootstrap()));
   }
 
-  /** Refuses topics for records of more than 8 MiB, as some clusters do. */
+  /** Refuses topics for records of more than 8 MiB, or with a codec, as some clusters do. */
   public static final class SmallRecords implements CreateTopicPolicy {
 
     @Override
@@ -60,9 +64,13 @@ class TopicCatalogueTest {
 
     @Override
     public void validate(RequestMetadata request) {
-      if (request.topic().startsWith("hosted.")
+      if (request.topic().matches("(hosted|managed)\\..*")
           && Integer.parseInt(request.configs().get("max.message.bytes")) > 8 << 20) {
         throw new PolicyViolationException("max.message.bytes must be at most 8 MiB");
+      }
+      if (request.topic().startsWith("managed.")
+          && request.configs().containsKey("compression.type")) {
+        throw new PolicyViolationException("compression.type cannot be set");
       }
     }
 
@@ -201,6 +209,41 @@ class TopicCatalogueTest {
   void takesSmallerRecordsWhereTheClusterWantsThem() throws Exception {
     Sizing found = new TopicCatalogue("hosted.").ensure(admin, SMALL);
     assertThat(found).isEqualTo(new Sizing(3, 2, Optional.empty(), 8 << 20));
+  }
+
+  @Test
+  void warnsWhereTheClusterKeepsRecordsCompressed() throws Exception {
+    List<Diagnostic> warnings = new ArrayList<>();
+
+    Sizing found = ofAggregator("managed.", warnings).ensure(admin, SMALL);
+
+    assertThat(found).isEqualTo(new Sizing(3, 2, Optional.empty(), 8 << 20));
+    assertThat(warnings)
+        .singleElement()
+        .extracting(Diagnostic::text)
+        .asString()
+        .contains("managed.updates", "compression.type is producer, not uncompressed");
+  }
+
+  @Test
+  void compressionCannotHideARecordThatIsTooLargeForReaders() throws Exception {
+    new TopicCatalogue("bomb.").ensure(admin, new Sizing(3, 2, Optional.empty(), 1 << 20));
+    Map<String, Object> settings =
+        Map.of(
+            "bootstrap.servers",
+            broker.bootstrap(),
+            "compression.type",
+            "gzip",
+            "max.request.size",
+            8 << 20);
+
+    try (var partner =
+        new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
+      partner.send(new ProducerRecord<>("bomb.updates", new byte[1 << 19])).get();
+      assertThatThrownBy(
+              () -> partner.send(new ProducerRecord<>("bomb.updates", new byte[4 << 20])).get())
+          .hasCauseInstanceOf(RecordTooLargeException.class);
+    }
   }
 
   @Test
