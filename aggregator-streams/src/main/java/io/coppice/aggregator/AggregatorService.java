@@ -1,6 +1,7 @@
 package io.coppice.aggregator;
 
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.shards.ShardAggregator;
 import io.coppice.aggregator.task.KafkaHistory;
 import io.coppice.aggregator.task.TaskSetup;
@@ -23,11 +24,12 @@ import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.KafkaException;
-import org.apache.kafka.common.KafkaFuture;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.RetriableException;
@@ -78,6 +80,9 @@ public final class AggregatorService implements Service {
   /** How often the health check asks the brokers, and how long they may take to answer. */
   private static final Duration PROBE_INTERVAL = Duration.ofSeconds(15);
 
+  /** Brokers abort a transaction sooner, unless its writer has asked for more than the default. */
+  private static final Duration MAX_OPEN_TRANSACTION = Duration.ofSeconds(75);
+
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   private final LogSerdes serdes;
@@ -87,11 +92,7 @@ public final class AggregatorService implements Service {
   private final Admin admin;
   private final CountDownLatch closing = new CountDownLatch(1);
 
-  /** The last question to the brokers; null before the first. */
-  private KafkaFuture<?> probe;
-
-  private long probedAt;
-  private boolean areBrokersSilent;
+  private final BrokerProbe probe;
 
   /** Null unless they are shown. */
   private KafkaStreamsMetrics clientMetrics;
@@ -128,6 +129,8 @@ public final class AggregatorService implements Service {
           settings.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG));
     }
     this.admin = Admin.create(cluster.kafka());
+    this.probe =
+        new BrokerProbe(admin, inputs(cluster, partitions), PROBE_INTERVAL, MAX_OPEN_TRANSACTION);
     TaskSetup setup =
         new TaskSetup(
             cluster.topicPrefix(),
@@ -151,6 +154,17 @@ public final class AggregatorService implements Service {
             hasRun = true;
           }
         });
+  }
+
+  private static List<TopicPartition> inputs(ClusterConfig cluster, Sizing partitions) {
+    List<TopicPartition> inputs = new ArrayList<>();
+    for (Topic topic : Topic.values()) {
+      if (InputRecords.BY_SHARD.contains(topic) || InputRecords.BY_RUN.contains(topic)) {
+        IntStream.range(0, partitions.partitions(topic.partitioning()))
+            .forEach(partition -> inputs.add(new TopicPartition(cluster.name(topic), partition)));
+      }
+    }
+    return inputs;
   }
 
   static Properties settings(AggregatorConfig config) {
@@ -225,25 +239,11 @@ public final class AggregatorService implements Service {
     Optional.ofNullable(failure.get())
         .map(Failures::rootMessage)
         .ifPresent(cause -> faults.add("The aggregator has stopped: " + cause));
-    if (areBrokersSilent()) {
-      faults.add("The brokers have not answered for " + PROBE_INTERVAL.toSeconds() + " s.");
-    }
+    faults.addAll(probe.faults());
     boolean alive = failure.get() == null && !state.hasStartedOrFinishedShuttingDown();
     boolean hasWork = hasRun && state.isRunningOrRebalancing();
     return new Health(
         alive, alive && hasWork && faults.isEmpty(), Map.of("state", state.name()), faults);
-  }
-
-  /** Streams stays RUNNING without brokers, so its state does not show an outage. */
-  private synchronized boolean areBrokersSilent() {
-    boolean isAnswered = probe == null || (probe.isDone() && !probe.isCompletedExceptionally());
-    boolean isDue = probe == null || System.nanoTime() - probedAt > PROBE_INTERVAL.toNanos();
-    areBrokersSilent = !isAnswered && (isDue || areBrokersSilent);
-    if (isDue) {
-      probe = admin.describeCluster().nodes();
-      probedAt = System.nanoTime();
-    }
-    return areBrokersSilent;
   }
 
   /**
