@@ -135,6 +135,6 @@ public record ClusterConfig(
   }
 
   public SchemaRegistry newRegistry() {
-    return new ConfluentSchemaRegistry(registryUrl, registryProperties);
+    return new ConfluentSchemaRegistry(registryUrl, registryProperties, topicPrefix);
   }
 }

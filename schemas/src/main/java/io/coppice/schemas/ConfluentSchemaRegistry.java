@@ -50,6 +50,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   private static final Duration BETWEEN_CHECKS = Duration.ofSeconds(1);
 
   private final String url;
+  private final String submissionsSubject;
   private final boolean mayRegister;
   private final AvroClient client;
   private volatile long nextCheckNanos = System.nanoTime();
@@ -70,6 +71,11 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
    *     http.connect.timeout.ms} (5 s) and {@code http.read.timeout.ms} (10 s)
    */
   public ConfluentSchemaRegistry(String url, Map<String, ?> properties) {
+    this(url, properties, ClusterConfig.DEFAULT_TOPIC_PREFIX);
+  }
+
+  ConfluentSchemaRegistry(String url, Map<String, ?> properties, String topicPrefix) {
+    this.submissionsSubject = Topic.SUBMISSIONS.name(topicPrefix) + "-value";
     this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
@@ -169,9 +175,12 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     // One error may be a short outage. An id is only blamed if it fails each time, and others work.
     for (int attempt = 1; ; attempt++) {
       try {
-        String text = send(() -> client.getSchemaById(id)).canonicalString();
+        ParsedSchema found = send(() -> client.getSchemaById(id));
         usableId = id;
-        return Optional.of(new Schema.Parser().parse(text));
+        if (UpdateSubmitted.class.getName().equals(found.name())) {
+          checkSubject(id, found);
+        }
+        return Optional.of(new Schema.Parser().parse(found.canonicalString()));
       } catch (RestClientException e) {
         if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
           return ReleasedSchemas.schemaOf(id);
@@ -185,6 +194,28 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         }
       }
     }
+  }
+
+  /**
+   * The audit needs a verdict on every readable submission. In a shared registry, a partner could
+   * write one with an unused id, and later make it readable under a subject of its own. So the id
+   * must belong to our subject, as with Confluent's schema validation on brokers.
+   */
+  private void checkSubject(int id, ParsedSchema schema) throws IOException {
+    try {
+      if (send(() -> client.getId(submissionsSubject, schema)) == id) {
+        return;
+      }
+    } catch (RestClientException e) {
+      if (e.getErrorCode() == SUBJECT_NOT_FOUND || e.getStatus() == FORBIDDEN) {
+        return; // a mirror with other topic names, or a reader that may only look up ids
+      }
+      if (e.getErrorCode() != SCHEMA_NOT_FOUND) {
+        throw refused(e, "did not return the schemas of " + submissionsSubject);
+      }
+    }
+    throw new UnusableSchemaException(
+        "its schema id %d does not belong to the subject %s".formatted(id, submissionsSubject));
   }
 
   /** Confluent's client reports a schema that it cannot parse like an outage. This one does not. */

@@ -13,6 +13,7 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.serving.Stays;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
@@ -130,23 +131,41 @@ class ApicurioTest {
 
   @Test
   void aRecordWithAProtobufSchemaIsUndecodable() throws Exception {
+    int id =
+        register("foreign", "PROTOBUF", "syntax = \"proto3\"; message Stay { double crp = 1; }");
+    byte[] record = ByteBuffer.allocate(5).putInt(1, id).array();
+
+    assertThatThrownBy(() -> cluster.serdes().agents.deserialize("agents", record))
+        .isInstanceOf(SerializationException.class)
+        .hasMessage("unreadable, because its schema is PROTOBUF, not Avro");
+  }
+
+  /** Otherwise a partner could make a rejected record readable later, and so fail the audit. */
+  @Test
+  void aSubmissionNeedsASchemaOfItsOwnSubject() throws Exception {
+    cluster.serdes().registerAll(cluster.config().topicPrefix());
+    String lookAlike = UpdateSubmitted.SCHEMA$.toString().replaceFirst("\"doc\":\"", "$0Mine. ");
+    int id = register("partner-value", "AVRO", lookAlike);
+    byte[] record = ByteBuffer.allocate(5).putInt(1, id).array();
+
+    assertThatThrownBy(() -> cluster.serdes().submissions.deserialize("submissions", record))
+        .isInstanceOf(SerializationException.class)
+        .hasMessageEndingWith("does not belong to the subject coppice.submissions-value");
+  }
+
+  private static int register(String subject, String type, String schema) throws Exception {
     ObjectMapper json = new ObjectMapper();
-    String schema = "syntax = \"proto3\"; message Stay { double crp = 1; }";
-    String body = json.writeValueAsString(Map.of("schemaType", "PROTOBUF", "schema", schema));
+    String body = json.writeValueAsString(Map.of("schemaType", type, "schema", schema));
     HttpRequest request =
         HttpRequest.newBuilder(
-                URI.create(cluster.config().registryUrl() + "/subjects/foreign/versions"))
+                URI.create(cluster.config().registryUrl() + "/subjects/" + subject + "/versions"))
             .header("Content-Type", "application/json")
             .POST(BodyPublishers.ofString(body))
             .build();
     try (HttpClient http = HttpClient.newHttpClient()) {
-      String answer = http.send(request, BodyHandlers.ofString()).body();
-      int id = json.readTree(answer).required("id").asInt();
-      byte[] record = ByteBuffer.allocate(5).putInt(1, id).array();
-
-      assertThatThrownBy(() -> cluster.serdes().agents.deserialize("agents", record))
-          .isInstanceOf(SerializationException.class)
-          .hasMessage("unreadable, because its schema is PROTOBUF, not Avro");
+      return json.readTree(http.send(request, BodyHandlers.ofString()).body())
+          .required("id")
+          .asInt();
     }
   }
 
