@@ -320,6 +320,9 @@ public final class ShardAggregator extends TaskProcessor {
       throw unusable(RejectReason.MALFORMED, "This topic is only for closed rounds and runs.");
     }
     UnusableRecordException.throwIf(ShardChecks.close(entry.getRunId(), closed));
+    if (closed.getDropped() != null) {
+      checkRecordSize(closed);
+    }
     int last = references.lastClosed(entry.getRunId()).orElse(ShardChecks.BEFORE_ALL_ROUNDS);
     if (closed.getRound() <= last) {
       if (isRebuilding()) {
@@ -331,6 +334,14 @@ public final class ShardAggregator extends TaskProcessor {
     try (RunContext _ = RunContext.of(entry.getRunId(), closed.getRound())) {
       close(
           new RoundId(entry.getRunId(), closed.getRound()), closed, isSpread, message.timestamp());
+    }
+  }
+
+  /** Other aggregates are no larger than their updates, but a dropped round has no updates. */
+  private void checkRecordSize(RoundClosed closed) throws UnusableRecordException {
+    Accumulator zeros = Accumulator.of(closed.getDropped(), 0);
+    if (zeros.result(closed).remaining() > setup.maxValueBytes()) {
+      throw unusable(RejectReason.WRONG_SHAPE, "%d values fit no record.", zeros.size());
     }
   }
 

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -219,6 +220,7 @@ public final class ShardChecks {
     boolean fits =
         closed.getContributors().isEmpty()
             && closed.getImportanceShards() == 0
+            && sum.getValues() <= RunDefinition.MAX_PARAMETERS
             && sum.getShardValues() >= 1
             && sum.getShardValues() <= Topic.MAX_RECORD_BYTES / Float.BYTES
             && Math.ceilDiv(sum.getValues(), sum.getShardValues()) == closed.getDeltaShards();

@@ -18,6 +18,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
@@ -49,6 +50,8 @@ import org.apache.kafka.streams.processor.api.Record;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The task of partition 1 of 3, which has shards 1, 4, 7, ... */
 class ShardAggregatorTest {
@@ -411,6 +414,25 @@ class ShardAggregatorTest {
     assertThat(commits).as("the agent, then two keepers").containsExactly(true, false, true);
   }
 
+  @ParameterizedTest
+  @CsvSource({"2147483647, 4000000, MALFORMED", "50331648, 4194304, WRONG_SHAPE"})
+  void rejectsADroppedRoundThatIsTooLargeForMemoryOrForARecord(
+      int values, int shardValues, RejectReason reason) {
+    DroppedSum dropped =
+        DroppedSum.newBuilder()
+            .setValues(values)
+            .setShardValues(shardValues)
+            .setSilentKeepers(List.of())
+            .build();
+
+    close(0, Math.ceilDiv(values, shardValues), 0, List.of(), dropped);
+
+    assertThat(task.forwarded(AggregateShard.class)).isEmpty();
+    assertThat(task.forwarded(RejectedRecord.class))
+        .extracting(RejectedRecord::getReason)
+        .containsExactly(reason);
+  }
+
   @Test
   void repeatedCloseIsSummedOnce() {
     List<TestUpdate> round = round(0);
@@ -520,6 +542,15 @@ class ShardAggregatorTest {
 
   private void close(
       int round, int deltaShards, int importanceShards, List<TestUpdate> contributors) {
+    close(round, deltaShards, importanceShards, contributors, null);
+  }
+
+  private void close(
+      int round,
+      int deltaShards,
+      int importanceShards,
+      List<TestUpdate> contributors,
+      DroppedSum dropped) {
     RoundClosed closed =
         new RoundClosed(
             round,
@@ -546,7 +577,7 @@ class ShardAggregatorTest {
             0,
             ByteBuffer.allocate(0),
             List.of(),
-            null);
+            dropped);
     closed.setUnblindings(unblindings);
     closed.setDigest(ContentDigest.of(RUN, closed));
     byte[] value = serdes.closes.serialize("closes", new LedgerEntry(RUN, closed));

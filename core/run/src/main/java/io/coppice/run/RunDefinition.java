@@ -86,7 +86,7 @@ public record RunDefinition(
   private static final long MAX_WRITING_MILLIS = 3_600_000;
 
   /** A mask has one bit per weight and must fit into one record. */
-  private static final long MAX_PARAMETERS = 8L * Topic.MAX_RECORD_BYTES;
+  public static final long MAX_PARAMETERS = 8L * Topic.MAX_RECORD_BYTES;
 
   /** What a record has beside its mask or values, at most. */
   private static final long ENVELOPE_BYTES = 64 << 10;
