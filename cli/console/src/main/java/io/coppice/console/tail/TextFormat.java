@@ -53,7 +53,9 @@ public final class TextFormat {
       return line(record, WARNING, "Unreadable", text);
     }
     if (record.value() == null) {
-      return line(record, NAME, "Tombstone", "no value: deletes the earlier record with this key");
+      return record.topic().retention() == Topic.Retention.COMPACTED
+          ? line(record, NAME, "Tombstone", "no value: deletes the earlier record with this key")
+          : line(record, NAME, "Empty", "no value");
     }
     String name = FieldText.name(record.value());
     AttributedStyle style = name.contains("Rejected") ? WARNING : NAME;
