@@ -413,7 +413,6 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
             null,
             List.of(),
             null,
-            null,
             ByteBuffer.allocate(0));
     mask.setDigest(ContentDigest.of(mask));
     return mask;

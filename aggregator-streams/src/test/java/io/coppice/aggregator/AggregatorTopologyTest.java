@@ -23,8 +23,6 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RoundClosed;
@@ -686,33 +684,6 @@ class AggregatorTopologyTest {
     assertRejected(
         driver.update(RUN, otherThan(asked), 0, 40, values(1, PARAMETERS)),
         RejectReason.NOT_A_PARTICIPANT);
-  }
-
-  @Test
-  void acceptsLossesOnlyIfTheMaskAsksForThem() {
-    start();
-    assertRejected(probed(5), RejectReason.MALFORMED);
-  }
-
-  @Test
-  void lossesHaveAtMostTheUpdatesSamples() {
-    driver.define(AggregatorDriver.run(RUN));
-    MaskPublished asking = mask(RUN, 0, 0, 8);
-    asking.setProbeDensity(0.5);
-    asking.setDigest(ContentDigest.of(asking));
-    driver.publish(asking);
-    driver.join(RUN, "a", "b", "c");
-    assertRejected(probed(0), RejectReason.MALFORMED);
-    assertRejected(probed(21), RejectReason.MALFORMED);
-    driver.submit(probed(20));
-    driver.submit(0, "b", "c");
-    assertThat(driver.events(RoundClosed.class).getFirst().getContributors()).hasSize(3);
-  }
-
-  private TestUpdate probed(int samples) {
-    return driver
-        .update(RUN, "a", 0, 20, values(1, PARAMETERS))
-        .changeSubmission(s -> s.setProbe(new ProbeLosses(samples, 3.0, 2.0, 2.5)));
   }
 
   @Test

@@ -88,7 +88,6 @@ public final class TestUpdate {
             new ArrayList<>(digests),
             null,
             null,
-            null,
             ByteBuffer.allocate(0),
             null,
             ByteBuffer.allocate(0));

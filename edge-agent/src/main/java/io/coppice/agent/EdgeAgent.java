@@ -695,7 +695,6 @@ public final class EdgeAgent extends RestartingWorker.Work {
     public void folded(FoldedRound folded) {
       basis.setDeltas(folded.deltas());
       int round = folded.round();
-      work.folded(round, folded.before(), folded.mask());
       metrics.folded(round, folded.mask().density());
       if (phase != Phase.CATCHING_UP
           && run.definition().getEvaluation().getMode() == EvaluationMode.FEDERATED) {

@@ -62,7 +62,6 @@ record UpdateEncoder(RunDefinition run, String agentId, Basis basis, PrivateKey 
         .setMaskVersion(update.maskVersion())
         .setWeight(update.weight())
         .setProposedMask(update.proposedMask().map(LogTensors::toLog).orElse(null))
-        .setProbe(update.probe().orElse(null))
         .setBasis(basis)
         .build();
   }

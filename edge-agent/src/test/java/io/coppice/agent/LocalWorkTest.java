@@ -8,7 +8,6 @@ import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.AgentData;
-import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -39,15 +38,10 @@ class LocalWorkTest {
     work = run.algorithm().client(run, "agent", data, new SharedDevice(1));
   }
 
-  /** Trains with a mask that asks for losses. */
-  private ClientUpdate train(int round) throws InterruptedException {
-    MaskPublished published = new MaskPublished();
-    published.setProbeDensity(0.5);
+  private void train() throws InterruptedException {
     Mask mask = Mask.full(run.layout());
     float[] model = run.initialParameters();
-    work.folded(round - 1, model, mask);
-    return work.compute(new RunModel(round - 1, published, mask, model), new NoTimeLeft())
-        .orElseThrow();
+    work.compute(new RunModel(-1, new MaskPublished(), mask, model), new NoTimeLeft());
   }
 
   private final class NoTimeLeft implements ClientWork.Turn {
@@ -88,19 +82,10 @@ class LocalWorkTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"privacy=false, true", "privacy=true, false", "privacy.epsilon=8, false"})
-  void onlyOpenRunsGetLossesWhateverTheMaskAsks(String privacy, boolean hasLosses)
-      throws InterruptedException {
-    begin(privacy);
-    train(0);
-    assertThat(train(1).probe().isPresent()).isEqualTo(hasLosses);
-  }
-
-  @ParameterizedTest
   @CsvSource({"privacy=false, 1", "privacy=true, 0", "privacy.epsilon=8, 0"})
   void onlyOpenRoundsAreCutShort(String privacy, int expected) throws InterruptedException {
     begin(privacy);
-    train(0);
+    train();
     assertThat(complaints).hasSize(expected);
   }
 }

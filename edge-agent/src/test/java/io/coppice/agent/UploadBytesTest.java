@@ -115,7 +115,6 @@ class UploadBytesTest {
             0.25,
             new Values.Mean(new float[mask.activeParameters()]),
             reconfiguration ? Optional.of(importance(mask, share)) : Optional.empty(),
-            Optional.empty(),
             Optional.empty());
     UpdateRecords records =
         new UpdateEncoder(

@@ -76,8 +76,7 @@ public final class ContentDigest {
               "density",
               "decision",
               "cost",
-              "figures",
-              "probeDensity"));
+              "figures"));
 
   /** Fields with a default that are covered anyway. */
   private static final Set<String> ALWAYS =

@@ -102,14 +102,12 @@ class RecordSerdeTest {
                 List.of(),
                 null,
                 null,
-                null,
                 ByteBuffer.allocate(0),
                 null,
                 ByteBuffer.allocate(0)));
-    // After the empty list of shards come four bytes: its end, no mask, no probe and an empty
-    // signature.
+    // The last six bytes are the empty list of shards, and five empty or missing fields.
     byte[] hugeList = Arrays.copyOf(head, head.length + 2);
-    putVarint(hugeList, head.length - 4, Integer.MAX_VALUE - 15);
+    putVarint(hugeList, head.length - 6, Integer.MAX_VALUE - 15);
     assertIsRefusedCheaply(submissions, hugeList);
   }
 

@@ -139,7 +139,6 @@ class SignaturesTest {
         List.of(new ShardDigest(ShardKind.DELTA, 0, 2, ByteBuffer.allocate(32))),
         null,
         null,
-        null,
         ByteBuffer.allocate(0),
         null,
         ByteBuffer.allocate(0));

@@ -11,13 +11,9 @@ final class PoliciesCommand extends Subcommand {
   @Override
   protected void execute() {
     for (MaskPolicy policy : MaskPolicy.all()) {
-      String takesOver =
-          switch (policy.inherits()) {
-            case NOTHING -> "";
-            case DENSITY -> "density";
-            case MASK, MASK_NEW_WEIGHTS -> "mask";
-          };
-      out.printf("%-14s %-8s %s%n", policy.name(), takesOver, policy.summary());
+      out.printf(
+          "%-10s %-8s %s%n",
+          policy.name(), policy.needsDensity() ? "density" : "", policy.summary());
     }
   }
 }

@@ -109,7 +109,6 @@ class BadInputTest {
       textBlock =
           """
           --pruning snip                        | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not none.
-          --pruning reinit                      | pruning.policy: Policy reinit needs the mask of a finished run; 'coppice compare' sets it.
           --pruning snip --density 1            | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not 1.0.
           --pruning iterative --density 0.1 --rounds 39 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 39.
           --max-density 0.3 --density 0.4 | pruning.policy: pruning.density is 0.4, so pruning.max-density must be at least that, not 0.3.
@@ -127,10 +126,9 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, none, online, prunefl, random-reinit, reinit, snip, surgeon, units, width.
+          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, none, prunefl, snip, surgeon, units, width.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
-          --policies none,reinit         | --policies: reinit takes over the mask of a finished run: add prunefl.
           --policies prunefl,iterative --rounds 30 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 30.
           --accuracies 0.9,1.5           | --accuracies has 1.5; they must be above 0 and at most 1.
           --set cost=measured            | cost is measured; a comparison needs the same cost model for all runs, paper or file:PATH.

@@ -28,8 +28,6 @@ public final class DecisionFigures {
       compare("decision." + field.name(), found, due.get(field.pos()), differences);
     }
     compare("figures", published.getFigures(), decided.toLog(), differences);
-    Double probe = decided.probeDensity().isPresent() ? decided.probeDensity().getAsDouble() : null;
-    compare("probeDensity", published.getProbeDensity(), probe, differences);
     return differences;
   }
 

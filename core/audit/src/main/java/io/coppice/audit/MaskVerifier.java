@@ -7,7 +7,6 @@ import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.FoldedRound;
-import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
@@ -15,7 +14,6 @@ import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
 import java.util.Arrays;
 import java.util.List;
@@ -24,7 +22,6 @@ import java.util.Optional;
 /** Reads the masks of a run in order and repeats the decision behind each. */
 final class MaskVerifier implements AutoCloseable {
 
-  private final EvidenceSource source;
   private final RunDefinition run;
   private final int partition;
   private final PeekingCursor masks;
@@ -36,7 +33,6 @@ final class MaskVerifier implements AutoCloseable {
   private Mask mask;
 
   MaskVerifier(EvidenceSource source, RunDefinition run) {
-    this.source = source;
     this.run = run;
     this.partition = LogKeys.runPartition(run.id(), source.partitions(Topic.MASKS));
     this.masks = new PeekingCursor(source.read(run, Topic.MASKS, partition));
@@ -63,19 +59,7 @@ final class MaskVerifier implements AutoCloseable {
     policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     decider = policy.begin(run);
     read(run.firstRound(), MaskOrigin.INITIAL);
-    StartMask start = run.definition().getStart();
-    Mask due =
-        InitialMask.of(
-            run,
-            parameters,
-            source::startMask,
-            why -> Violation.missing(Topic.MASKS, partition, "%s", why));
-    compare(
-        due,
-        start == null
-            ? "policy " + policy.name() + " starts with"
-            : "the run starts from (mask %d of run %s)"
-                .formatted(start.getVersion(), start.getRunId()));
+    compare(policy.initialMask(run, parameters), "policy " + policy.name() + " starts with");
   }
 
   /**

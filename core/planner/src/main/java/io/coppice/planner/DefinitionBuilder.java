@@ -169,7 +169,7 @@ record DefinitionBuilder(RunDraft draft) {
   /** Lets the policy check the settings and plan its decisions. */
   private void schedule(TrainingRun run, MaskPolicy policy) {
     try {
-      draft.facts().rival().ifPresent(finished -> policy.inherits().apply(finished, run));
+      draft.facts().rivalDensity().ifPresent(run.getPruning()::setTargetDensity);
       policy.check(run);
       run.getPruning().setDecisions(policy.schedule(run));
       checkPatience(run, policy);

@@ -7,7 +7,6 @@ import io.coppice.data.statistics.NoisyHistograms;
 import io.coppice.data.statistics.TableStatistics;
 import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.policy.Inheritance;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
@@ -26,7 +25,7 @@ import java.util.Optional;
  * @param members empty without a coalition
  * @param sums empty until the {@linkplain Plan#statistics statistics} have run
  * @param simulation empty unless one process plays all agents
- * @param rival the finished run of a comparison, whose density or mask a policy takes over
+ * @param rivalDensity in a comparison, PruneFL's final density if this run needs a density
  */
 public record Facts(
     Purpose purpose,
@@ -37,7 +36,7 @@ public record Facts(
     Optional<Previous> previous,
     Optional<Sums> sums,
     Optional<Simulation> simulation,
-    Optional<Inheritance.Source> rival) {
+    Optional<Double> rivalDensity) {
 
   /**
    * What the operator has typed.
@@ -131,30 +130,54 @@ public record Facts(
 
   public Facts with(Data known) {
     return new Facts(
-        purpose, today, request, Optional.of(known), members, previous, sums, simulation, rival);
+        purpose,
+        today,
+        request,
+        Optional.of(known),
+        members,
+        previous,
+        sums,
+        simulation,
+        rivalDensity);
   }
 
   public Facts with(Members known) {
     return new Facts(
-        purpose, today, request, data, Optional.of(known), previous, sums, simulation, rival);
+        purpose,
+        today,
+        request,
+        data,
+        Optional.of(known),
+        previous,
+        sums,
+        simulation,
+        rivalDensity);
   }
 
   public Facts with(Previous known) {
     return new Facts(
-        purpose, today, request, data, members, Optional.of(known), sums, simulation, rival);
+        purpose, today, request, data, members, Optional.of(known), sums, simulation, rivalDensity);
   }
 
   public Facts with(Sums known) {
     return new Facts(
-        purpose, today, request, data, members, previous, Optional.of(known), simulation, rival);
+        purpose,
+        today,
+        request,
+        data,
+        members,
+        previous,
+        Optional.of(known),
+        simulation,
+        rivalDensity);
   }
 
   public Facts with(Simulation known) {
     return new Facts(
-        purpose, today, request, data, members, previous, sums, Optional.of(known), rival);
+        purpose, today, request, data, members, previous, sums, Optional.of(known), rivalDensity);
   }
 
-  public Facts with(Inheritance.Source known) {
+  public Facts withRivalDensity(double known) {
     return new Facts(
         purpose, today, request, data, members, previous, sums, simulation, Optional.of(known));
   }

@@ -15,7 +15,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.model.ContinuedModel;
-import io.coppice.run.model.InitialMask;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.ContentDigest;
@@ -68,7 +68,7 @@ class ContinuationTest {
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
     assertThat(DefinitionValidator.fault(next)).isEmpty();
     run = RunDefinition.of(next, 0);
-    mask = InitialMask.of(run, parameters, null, null);
+    mask = MaskPolicy.named(next.getPruning().getPolicy()).initialMask(run, parameters);
     return next;
   }
 

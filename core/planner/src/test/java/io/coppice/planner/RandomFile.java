@@ -26,7 +26,7 @@ final class RandomFile {
   }
 
   private void draw() {
-    String policy = pick("none", "prunefl", "snip", "iterative", "online");
+    String policy = pick("none", "prunefl", "snip", "iterative");
     int rounds = between(60, 400);
     values.put("rounds", String.valueOf(rounds));
     maybe("run", pick("a", "run-1", "7"));

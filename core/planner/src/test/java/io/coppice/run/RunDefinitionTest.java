@@ -112,15 +112,6 @@ class RunDefinitionTest {
     assertThat(scheduled.accumulatesImportance()).isFalse();
   }
 
-  @Test
-  void initialWeightsMayHaveTheirOwnSeed() {
-    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
-    float[] usual = RunDefinition.of(definition.build(), 0).initialParameters();
-    float[] other = RunDefinition.of(definition.setInitialSeed(2L).build(), 0).initialParameters();
-    float[] same = RunDefinition.of(definition.setInitialSeed(1L).build(), 0).initialParameters();
-    assertThat(same).isEqualTo(usual);
-    assertThat(other).isNotEqualTo(usual);
-  }
 
   @Test
   void costOfTheMaskWins() {

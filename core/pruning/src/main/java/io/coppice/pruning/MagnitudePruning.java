@@ -46,20 +46,6 @@ public final class MagnitudePruning {
   }
 
   /**
-   * The mask of the largest weights: a fraction of {@code 1 - density} of all weights in each layer
-   * is offered for removal. Pruned weights count with their last value.
-   *
-   * @param parameters all parameters, in layout order
-   * @param density in (0, 1]
-   * @throws IllegalArgumentException if the density is out of range, a weight is NaN, or {@code
-   *     parameters} has the wrong length
-   */
-  public static Mask toDensity(ParameterLayout layout, float[] parameters, double density) {
-    checkDensity(density);
-    return prune(Mask.full(layout), parameters, 1 - density);
-  }
-
-  /**
    * The active weights of one layer that stay.
    *
    * @param active bit i for the i-th weight in row-major order; may be empty

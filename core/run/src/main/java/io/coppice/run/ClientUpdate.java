@@ -1,7 +1,6 @@
 package io.coppice.run;
 
 import io.coppice.engine.model.Mask;
-import io.coppice.schemas.ProbeLosses;
 import java.util.Optional;
 
 /**
@@ -17,7 +16,6 @@ import java.util.Optional;
  * @param upload the importance that the mask decision needs, one value per parameter in layout
  *     order; empty if the round does not ask for it
  * @param proposedMask the result of initial pruning; empty in every other round
- * @param probe losses before the training; empty if the run does not ask for them
  */
 public record ClientUpdate(
     int round,
@@ -27,8 +25,7 @@ public record ClientUpdate(
     double trainSeconds,
     Values values,
     Optional<float[]> upload,
-    Optional<Mask> proposedMask,
-    Optional<ProbeLosses> probe) {
+    Optional<Mask> proposedMask) {
 
   /** An update of weight 1 with nothing but its values, for the round that starts from a model. */
   public static ClientUpdate of(RunModel model, Values values, double seconds) {
@@ -39,7 +36,6 @@ public record ClientUpdate(
         0,
         seconds,
         values,
-        Optional.empty(),
         Optional.empty(),
         Optional.empty());
   }

@@ -1,7 +1,6 @@
 package io.coppice.run;
 
 import io.coppice.engine.Network;
-import io.coppice.engine.model.Mask;
 import io.coppice.pruning.CostModel;
 import java.util.List;
 import java.util.Optional;
@@ -21,9 +20,6 @@ public interface ClientWork extends AutoCloseable {
   default long maxWeight() {
     return 1;
   }
-
-  /** A round is over, which started from these parameters and this mask. */
-  default void folded(int round, float[] before, Mask mask) {}
 
   /** How the prunable layers were computed in the last round, for the agent's metrics. */
   default List<Network.LayerChoice> choices() {

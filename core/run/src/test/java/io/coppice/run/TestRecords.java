@@ -71,10 +71,7 @@ public final class TestRecords {
         LogTensors.toLog(mask),
         mask.activeParameters(),
         mask.density(),
-        null,
-        List.of(),
-        null,
-        null,
+        null, List.of(), null,
         NONE);
   }
 

@@ -192,7 +192,6 @@ final class WrittenRun implements AutoCloseable {
             null,
             List.of(),
             null,
-            null,
             NONE);
     mask.setDigest(ContentDigest.of(mask));
     writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);

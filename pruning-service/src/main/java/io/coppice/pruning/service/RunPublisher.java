@@ -11,7 +11,6 @@ import io.coppice.run.log.RunRecords;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
-import io.coppice.run.model.InitialMask;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
@@ -40,7 +39,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import org.apache.avro.specific.SpecificRecord;
@@ -162,7 +160,8 @@ final class RunPublisher extends RunWorker {
 
   private void publishInitialModel() {
     float[] parameters = InitialModel.of(log, run);
-    Mask initial = InitialMask.of(log, run, parameters);
+    Mask initial =
+        MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters);
     MaskPublished mask = mask(0, run.firstRound(), MaskOrigin.INITIAL, initial);
     List<Long> fromStart = Collections.nCopies(writer.partitions(Topic.AGGREGATES), 0L);
     write(mask, Checkpoints.cut(run, run.firstRound(), 0, parameters, fromStart));
@@ -225,8 +224,6 @@ final class RunPublisher extends RunWorker {
     published.setDecision(round.decision.changesSince(follower.fold().mask()));
     published.setCost(round.cost);
     published.setFigures(round.decision.toLog());
-    OptionalDouble probed = round.decision.probeDensity();
-    published.setProbeDensity(probed.isEmpty() ? null : probed.getAsDouble());
   }
 
   private static String reason(MaskDecisionFigures decision) {

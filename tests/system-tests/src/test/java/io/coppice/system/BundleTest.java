@@ -14,16 +14,13 @@ import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
-import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -163,28 +160,6 @@ class BundleTest {
         }
         assertThat(records).isEqualTo(file.records());
       }
-    }
-  }
-
-  @Test
-  void bundleIncludesTheStartMaskOfAnotherRun() throws Exception {
-    MaskPublished last = original.masks().getLast();
-    StartMask start = new StartMask("original", last.getVersion(), last.getDigest());
-    TrainingRun.Builder definition = TestRuns.tiny("restarted", 1, BOTH).setStart(start);
-    MaskPolicy reinit = MaskPolicy.named("reinit");
-    definition.getPruning().setPolicy(reinit.name());
-    definition.getPruning().setDecisions(reinit.schedule(definition.build()));
-    RunLog restarted = train(definition.build());
-
-    export(log, restarted.run(), "bundle");
-
-    try (BundleEvidence bundle = BundleEvidence.open(directory.resolve("bundle"))) {
-      assertThat(bundle.startMask(start)).contains(last);
-      assertThat(bundle.runs())
-          .extracting(RunDefinition::id)
-          .containsExactly("original", "restarted");
-      assertThat(bundle.find(Optional.empty())).contains(restarted.run());
-      assertThat(verify(bundle, restarted.run()).violation()).isEmpty();
     }
   }
 

@@ -41,12 +41,12 @@ class CompareProcessTest {
     assertThat(out.resolve("none.csv")).exists();
     assertThat(out.resolve("prunefl.csv")).doesNotExist();
 
-    CommandRun resumed = run(options(data, out, "none,prunefl,reinit"));
+    CommandRun resumed = run(options(data, out, "none,prunefl,snip"));
     assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
-    for (String policy : List.of("none", "prunefl", "reinit")) {
+    for (String policy : List.of("none", "prunefl", "snip")) {
       assertThat(Files.readAllLines(out.resolve(policy + ".csv"))).hasSize(1 + ROUNDS);
     }
-    assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,7,");
+    assertThat(out.resolve("comparison.csv")).content().contains("\nsnip,end,7,");
     assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Until accuracy"));
 
     List<String> changed = options(data, out, "none");

@@ -465,14 +465,15 @@ class ExplainTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"snip, 0.3, 2, 0", "online, , 8, 7"})
-  void explainsPoliciesWithoutImportance(String policy, Double density, int rounds, int round)
-      throws Exception {
+  @CsvSource({"snip, 0.3, , 2, 0", "units, , 0.3, 8, 2"})
+  void explainsPoliciesWithoutImportance(
+      String policy, Double density, Double cost, int rounds, int round) throws Exception {
     TrainingRun.Builder run =
-        TestRuns.tiny(
+        TestRuns.small(
             policy + "-told", rounds, new Participation(2, 2, Definitions.NO_DEADLINE, null));
     run.getPruning().setPolicy(policy);
     run.getPruning().setTargetDensity(density);
+    run.getPruning().setTargetCost(cost);
     run.getPruning().setReconfigureEvery(1);
     RunLog log = finish(scheduled(run), 2);
     Explanation explanation = explain(log.run(), round);

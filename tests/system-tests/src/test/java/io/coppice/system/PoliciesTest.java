@@ -6,7 +6,6 @@ import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DecisionSchedule;
@@ -14,7 +13,6 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundOpened;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -25,10 +23,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/**
- * Runs the policies in the whole cluster. A replay of the log must decide the same masks. {@link
- * SeriesTest} has {@code units}.
- */
+/** Runs the policies in the whole cluster. A replay of the log must decide the same masks. */
 @Tag("slow")
 @ExtendWith(SharedCluster.class)
 class PoliciesTest {
@@ -113,18 +108,21 @@ class PoliciesTest {
   }
 
   @Test
-  void onlineResumesInANewPruningService() throws Exception {
-    RunDefinition run = cluster.define(scheduled(definition("online", 16)));
+  void policyThatRemembersResumesInANewPruningService() throws Exception {
+    Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
+    TrainingRun.Builder units = TestRuns.small("units-resumed", 16, both);
+    units.getPruning().setPolicy("units");
+    units.getPruning().setTargetCost(DENSITY);
+    RunDefinition run = cluster.define(scheduled(units));
     for (int a = 0; a < 2; a++) {
       cluster.startAgent(run, "agent-" + a);
     }
-    cluster.await(run, "a few decisions", log -> log.hasClosed(6));
+    cluster.await(run, "a few decisions", log -> log.hasClosed(5));
     cluster.stopPruning();
     cluster.startPruning();
     RunLog log = cluster.finish(run);
-    assertThat(log.masks()).hasSizeGreaterThan(10);
+    assertThat(log.masks()).hasSize(1 + run.decisions().count());
     assertThat(log.masks().getLast().getDensity()).isLessThan(1);
-    assertThat(log.submissions()).anyMatch(submission -> submission.getProbe() != null);
 
     int checkpoints = log.checkpoints().size();
     cluster.stopPruning();
@@ -132,30 +130,6 @@ class PoliciesTest {
     cluster.awaitPruningIdle();
     log.readOn();
     assertThat(log.checkpoints()).as("nothing was left to do").hasSize(checkpoints);
-  }
-
-  @Test
-  void finishedRunGivesItsMaskAndInitialWeights() throws Exception {
-    RunLog source = finish(scheduled(definition("prunefl", 3)));
-    MaskPublished last = source.masks().getLast();
-    assertThat(last.getDensity()).isLessThan(1);
-    var lent =
-        new Inheritance.Source(
-            last.getDensity(),
-            new StartMask(source.run().id(), last.getVersion(), last.getDigest()),
-            source.run().definition().getSeed());
-    TrainingRun reinit = definition("reinit", 2).build();
-    MaskPolicy.named("reinit").inherits().apply(lent, reinit);
-    TrainingRun random = definition("random-reinit", 2).build();
-    MaskPolicy.named("random-reinit").inherits().apply(lent, random);
-
-    RunLog ticket = finish(scheduled(TrainingRun.newBuilder(reinit)));
-    RunLog control = finish(scheduled(TrainingRun.newBuilder(random)));
-    assertThat(ticket.masks()).hasSize(1);
-    assertThat(ticket.masks().getFirst().getLayers()).isEqualTo(last.getLayers());
-    assertThat(control.masks().getFirst().getLayers()).isEqualTo(last.getLayers());
-    assertThat(ticket.run().initialParameters()).isEqualTo(source.run().initialParameters());
-    assertThat(control.run().initialParameters()).isNotEqualTo(source.run().initialParameters());
   }
 
   @Test

@@ -273,10 +273,7 @@ final class Proof {
     float[] parameters =
         run.definition().getModel() == null ? run.initialParameters() : weightsOfTheDefinition();
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
-    Mask mask =
-        run.definition().getStart() == null
-            ? policy.initialMask(run, parameters)
-            : LogTensors.fromLog(run.layout(), log.masks().getFirst().getLayers());
+    Mask mask = policy.initialMask(run, parameters);
     Decider decider = policy.begin(run);
     assertThat(log.masks().getFirst().getLayers()).isEqualTo(LogTensors.toLog(mask));
     isTheCheckpoint(run.firstRound(), parameters);
@@ -394,12 +391,7 @@ final class Proof {
         round.getImportance()
             ? joined(round.getRound(), ShardKind.IMPORTANCE, run.layout().size())
             : null;
-    List<ProbeLosses> probes =
-        round.getContributors().stream()
-            .map(c -> submissions.get(c.getSubmissionDigest()).getProbe())
-            .filter(Objects::nonNull)
-            .toList();
-    return new FoldedRound(round, mask, before, parameters, delta, upload, probes, null, null, null)
+    return new FoldedRound(round, mask, before, parameters, delta, upload, null, null, null)
         .outcome(run, run.cost(published));
   }
 

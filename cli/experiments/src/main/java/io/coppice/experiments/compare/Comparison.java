@@ -15,17 +15,13 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
-import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -42,12 +38,11 @@ import java.util.stream.Stream;
  */
 public final class Comparison {
 
-  /** The policy whose density or mask others take over. */
+  /** The policy whose density others take over. */
   private static final String SOURCE = "prunefl";
 
-  /** Replaces the result of the source run while settings are checked. */
-  private static final Inheritance.Source UNKNOWN =
-      new Inheritance.Source(0.5, new StartMask("run", 0, ByteBuffer.allocate(0)), 0);
+  /** Replaces the density of the source run while settings are checked. */
+  private static final double UNKNOWN = 0.5;
 
   /**
    * What is compared.
@@ -152,19 +147,15 @@ public final class Comparison {
     out.printf(line + "%n", values);
   }
 
-  private Plan plan(String policy, Inheritance.Source source) {
+  private Plan plan(String policy, double density) {
     return RunPlanner.plan(
         options.given.withPolicy(policy),
-        needsSource(policy) ? data.facts().with(source) : data.facts());
+        needsSource(policy) ? data.facts().withRivalDensity(density) : data.facts());
   }
 
-  /** Whether a policy takes over something from the finished prunefl run. */
+  /** Whether a policy takes over the density of the finished prunefl run. */
   private boolean needsSource(String policy) {
-    return switch (MaskPolicy.named(policy).inherits()) {
-      case NOTHING -> false;
-      case DENSITY -> !options.given.has(Settings.DENSITY);
-      case MASK, MASK_NEW_WEIGHTS -> true;
-    };
+    return MaskPolicy.named(policy).needsDensity() && !options.given.has(Settings.DENSITY);
   }
 
   private void checkOptions() {
@@ -179,10 +170,7 @@ public final class Comparison {
     for (String policy : policies) {
       if (needsSource(policy) && !policies.contains(SOURCE)) {
         throw UserError.badInput(
-            "--policies: %s takes over the %s of a finished run: add %s.",
-            policy,
-            MaskPolicy.named(policy).inherits() == Inheritance.DENSITY ? "density" : "mask",
-            SOURCE);
+            "--policies: %s takes over the density of a finished run: add %s.", policy, SOURCE);
       }
     }
     if (policies.contains(WidthPolicy.NAME) && !options.given.has(Settings.ALGORITHM)) {
@@ -204,7 +192,7 @@ public final class Comparison {
 
   private void train(String policy, Federation federation) throws InterruptedException {
     EventLog log = federation.log();
-    Plan plan = plan(policy, needsSource(policy) ? source(log) : UNKNOWN);
+    Plan plan = plan(policy, needsSource(policy) ? sourceDensity(log) : UNKNOWN);
     TrainingRun run = plan.named(runId(policy));
     RunDefinition defined =
         federation.define(run, plan.weights(run), options.given, "The log holds", "--out");
@@ -243,15 +231,10 @@ public final class Comparison {
     return "comparison-" + policy;
   }
 
-  /** The result of the finished run that others take over from. */
-  private static Inheritance.Source source(EventLog log) {
+  /** The final density of the run that others take over from. */
+  private static double sourceDensity(EventLog log) {
     RunDefinition run = log.find(Optional.of(runId(SOURCE))).orElseThrow();
-    MaskPublished mask = log.masks(run).lastEntry().getValue();
-    Long initialSeed = run.definition().getInitialSeed();
-    return new Inheritance.Source(
-        mask.getDensity(),
-        new StartMask(run.id(), mask.getVersion(), mask.getDigest()),
-        initialSeed == null ? run.definition().getSeed() : initialSeed);
+    return log.masks(run).lastEntry().getValue().getDensity();
   }
 
   private void write(String name, String text) {

@@ -35,8 +35,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The records of one run, read from a bundle. If the run starts from another run's mask, the bundle
- * also holds that mask and the other run's definition.
+ * The records of one run, read from a bundle.
  *
  * <p>Reading does not compare the files with the manifest; {@link #checkFiles} does.
  */

@@ -7,26 +7,20 @@ import io.coppice.run.log.RecordCursor;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Queue;
 import java.util.function.DoubleConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.apache.avro.specific.SpecificRecord;
 
 /**
  * Copies the records of a run into a bundle, one by one. Memory does not grow with the log.
@@ -146,7 +140,6 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
     }
 
     private void copy(Topic topic, int partition) throws IOException {
-      Queue<LogRecord> foreign = recordsOfStart(topic, partition);
       try (EntryFileWriter file = new EntryFileWriter(directory, run.id(), topic, partition);
           RecordCursor records = source.read(run, topic, partition)) {
         for (var found = records.next(); found.isPresent(); found = records.next()) {
@@ -154,14 +147,8 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
           if (isAheadOfLedger(record)) {
             continue;
           }
-          while (!foreign.isEmpty() && foreign.element().offset() < record.offset()) {
-            file.append(foreign.remove());
-          }
           file.append(record);
           takeHead(record);
-        }
-        for (LogRecord record : foreign) {
-          file.append(record);
         }
         file.finish().ifPresent(files::add);
       }
@@ -190,32 +177,6 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
         }
       }
       return grown;
-    }
-
-    /** The mask that the run starts from and the definition of that mask's run. */
-    private Queue<LogRecord> recordsOfStart(Topic topic, int partition) {
-      StartMask start = run.definition().getStart();
-      Queue<LogRecord> found = new ArrayDeque<>();
-      if (start == null || start.getRunId().equals(run.id())) {
-        return found;
-      }
-      Optional<RunDefinition> other = source.find(Optional.of(start.getRunId()));
-      if (other.isEmpty() || (topic != Topic.RUNS && topic != Topic.MASKS)) {
-        return found;
-      }
-      source.forEach(
-          other.get(),
-          topic,
-          SpecificRecord.class,
-          (record, value) -> {
-            boolean wanted =
-                topic == Topic.RUNS
-                    || (value instanceof MaskPublished mask && EvidenceSource.isStart(mask, start));
-            if (record.partition() == partition && wanted) {
-              found.add(record);
-            }
-          });
-      return found;
     }
   }
 }

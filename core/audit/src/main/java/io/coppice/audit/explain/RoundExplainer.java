@@ -14,8 +14,8 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.model.InitialMask;
 import io.coppice.run.model.InitialModel;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.LayerMask;
@@ -110,7 +110,8 @@ public record RoundExplainer(EvidenceSource source, RunDefinition run) {
   private Recomputation recomputedInitial(Mask published) {
     try {
       float[] parameters = InitialModel.of(source, run);
-      Mask due = InitialMask.of(run, parameters, source::startMask, IllegalStateException::new);
+      Mask due =
+          MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters);
       return Recomputation.of(due.equals(published) ? List.of() : List.of("layers"));
     } catch (IllegalStateException | IllegalArgumentException e) {
       return new Recomputation(Outcome.IMPOSSIBLE, e.getMessage());

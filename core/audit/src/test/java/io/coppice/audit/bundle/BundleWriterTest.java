@@ -12,9 +12,7 @@ import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunFinished;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.io.File;
@@ -25,7 +23,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeEach;
@@ -110,29 +107,6 @@ class BundleWriterTest {
       }
     }
     return rounds;
-  }
-
-  @Test
-  void includesTheStartMask() throws IOException {
-    MaskPublished wanted = run.mask(1, 1, run.half());
-    MaskPublished later = run.mask(2, 2, run.full());
-    StartMask start = new StartMask("run", 1, wanted.getDigest());
-    SmallRun second = SmallRun.define(log, Definitions.run("second").setStart(start).build());
-    second.mask(0, 0, second.half());
-
-    write(second.run());
-
-    try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
-      assertThat(evidence.runs()).extracting(RunDefinition::id).containsExactly("run", "second");
-      assertThat(evidence.find(Optional.empty()).orElseThrow().id()).isEqualTo("second");
-      assertThat(evidence.startMask(start)).contains(wanted);
-      assertThat(evidence.startMask(new StartMask("run", 2, later.getDigest()))).isEmpty();
-      List<LogRecord> aggregates = new ArrayList<>();
-      try (RecordCursor cursor = evidence.read(run.run(), Topic.AGGREGATES, 0)) {
-        cursor.next().ifPresent(aggregates::add);
-      }
-      assertThat(aggregates).isEmpty();
-    }
   }
 
   @Test

@@ -91,7 +91,6 @@ public final class SmallRun {
             null,
             List.of(),
             null,
-            null,
             NONE);
     published.setDigest(ContentDigest.of(published));
     log.add(Topic.MASKS, 0, run.id(), published);

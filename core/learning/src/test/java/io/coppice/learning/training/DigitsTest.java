@@ -32,7 +32,7 @@ class DigitsTest {
     Dataset test = Datasets.open(DIGITS, Split.TEST);
     Architecture lenet = new Architecture("lenet5", 1, 28, 28, 10);
     float[] model = InitialParameters.of(lenet, 1);
-    Mask mask = MagnitudePruning.toDensity(lenet.layout(), model, 0.3);
+    Mask mask = MagnitudePruning.prune(Mask.full(lenet.layout()), model, 0.7);
     BatchSequence batches = new BatchSequence(train.size(), 1, "agent");
     LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
     try (Evaluator evaluator = new Evaluator(lenet, loss)) {

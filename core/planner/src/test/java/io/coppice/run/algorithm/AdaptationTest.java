@@ -15,7 +15,6 @@ import io.coppice.planner.Plans;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.ContinuedModel;
-import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;
@@ -121,9 +120,10 @@ class AdaptationTest {
     int steps = run.definition().getTraining().getLocalSteps();
     int batch = run.definition().getTraining().getBatchSize();
     int[][] parts = Partitioners.parse("dirichlet:0.5").split(data, AGENTS, seed);
-    Decider decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
+    MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    Decider decider = policy.begin(run);
     Optimiser optimiser = new Optimiser(run);
-    Mask mask = InitialMask.of(run, parameters, null, null);
+    Mask mask = policy.initialMask(run, parameters);
     LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
       for (int round = 0; round <= run.lastRound(); round++) {
@@ -156,15 +156,7 @@ class AdaptationTest {
               decider
                   .decide(
                       new RoundOutcome(
-                          run,
-                          run.cost(),
-                          round,
-                          mask,
-                          before,
-                          delta,
-                          parameters,
-                          null,
-                          Optional.empty()))
+                          run, run.cost(), round, mask, before, delta, parameters, null))
                   .mask();
         }
       }

@@ -69,9 +69,7 @@ class SteeringTest {
         sum[i] = 2 * sum[i] + other[i];
       }
       PruningDecision decision =
-          decider.decide(
-              new RoundOutcome(
-                  run, run.cost(), round, mask, null, null, null, sum, Optional.empty()));
+          decider.decide(new RoundOutcome(run, run.cost(), round, mask, null, null, null, sum));
       published.setEffectiveRound(round + 1);
       published.setVersion(round + 1);
       published.setDecision(decision.changesSince(mask));

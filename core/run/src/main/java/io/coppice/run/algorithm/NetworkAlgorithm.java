@@ -45,9 +45,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
 
   @Override
   public float[] initialState(RunDefinition run) {
-    Long seed = run.definition().getInitialSeed();
-    return InitialParameters.of(
-        run.architecture(), seed == null ? run.definition().getSeed() : seed);
+    return InitialParameters.of(run.architecture(), run.definition().getSeed());
   }
 
   @Override

@@ -143,7 +143,6 @@ public abstract class SumAlgorithm implements Algorithm {
         run.firstRound() < 0
             || IntStream.range(0, rounds).anyMatch(run::newMaskAfter)
             || !run.prunesNothing()
-            || definition.getStart() != null
             || run.fleetQuantile().isPresent();
     boolean trains =
         definition.getModel() != null

@@ -12,7 +12,6 @@ import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
@@ -64,29 +63,7 @@ public final class Admission {
         .or(() -> blinding(submission))
         .or(() -> basis(submission))
         .or(() -> shards(submission.getShards()))
-        .or(() -> proposedMask(submission.getProposedMask()))
-        .or(() -> probe(submission));
-  }
-
-  /** Losses are weighted by their samples, which must be part of the update's. */
-  private Optional<Fault> probe(UpdateSubmitted submission) {
-    ProbeLosses probe = submission.getProbe();
-    if (probe == null) {
-      return Optional.empty();
-    }
-    if (mask.getProbeDensity() == null) {
-      return fault(
-          RejectReason.MALFORMED,
-          "Mask %d does not ask for losses, but the update reports them.",
-          mask.getVersion());
-    }
-    return probe.getSamples() >= 1 && probe.getSamples() <= submission.getWeight()
-        ? Optional.empty()
-        : fault(
-            RejectReason.MALFORMED,
-            "Losses may come from 1 to %d samples, not %d.",
-            submission.getWeight(),
-            probe.getSamples());
+        .or(() -> proposedMask(submission.getProposedMask()));
   }
 
   /**

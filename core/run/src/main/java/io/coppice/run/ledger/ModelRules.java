@@ -73,10 +73,7 @@ public final class ModelRules {
           "The mask has a cost of its own (%s), which the run does not ask for.",
           mask.getCost().getName());
     }
-    Double probed = mask.getProbeDensity();
-    return probed == null || (probed > 0 && probed <= 1)
-        ? Optional.empty()
-        : inField("probeDensity", MALFORMED, "It is %s; it must be above 0 and at most 1.", probed);
+    return Optional.empty();
   }
 
   private static boolean asksForCost(RunDefinition run, MaskPublished mask) {

@@ -1,11 +1,7 @@
 package io.coppice.run.log;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
@@ -53,34 +49,6 @@ public interface EvidenceSource extends AutoCloseable {
         }
       }
     }
-  }
-
-  /**
-   * The mask of another run that a definition starts from.
-   *
-   * @return empty if the log has no such mask with that digest
-   */
-  default Optional<MaskPublished> startMask(StartMask start) {
-    List<MaskPublished> found = new ArrayList<>();
-    find(Optional.of(start.getRunId()))
-        .ifPresent(
-            run ->
-                forEach(
-                    run,
-                    Topic.MASKS,
-                    MaskPublished.class,
-                    (record, mask) -> {
-                      if (isStart(mask, start)) {
-                        found.add(mask);
-                      }
-                    }));
-    return found.stream().findFirst();
-  }
-
-  /** Whether a mask is the one that a definition names. */
-  static boolean isStart(MaskPublished mask, StartMask start) {
-    return mask.getVersion() == start.getVersion()
-        && ContentDigest.of(mask).equals(start.getDigest());
   }
 
   @Override

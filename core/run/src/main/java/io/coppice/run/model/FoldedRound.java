@@ -4,11 +4,8 @@ import io.coppice.engine.model.Mask;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.RoundOutcome;
-import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;
-import java.util.List;
-import java.util.Optional;
 
 /**
  * A round that a {@link ModelFold} has just added. Vectors have one value per parameter, in layout
@@ -22,7 +19,6 @@ import java.util.Optional;
  *     FoldDetail#DECISIONS} or a decision. Times the server learning rate if the run has no other
  *     server optimiser. In a dropped round, the active parameters themselves
  * @param upload sum of what agents uploaded for the next mask decision; null if there is none
- * @param probes losses that contributors reported for it, ordered by agent
  * @param proposed the mask that initial pruning proposes; null in other rounds, or without {@link
  *     FoldDetail#DECISIONS}
  * @param deltas digest of the round's deltas, as agents sign it
@@ -36,7 +32,6 @@ public record FoldedRound(
     float[] after,
     float[] delta,
     float[] upload,
-    List<ProbeLosses> probes,
     Mask proposed,
     ByteBuffer deltas,
     long[] sum) {
@@ -53,26 +48,6 @@ public record FoldedRound(
 
   /** This round as the input of a mask decision. */
   public RoundOutcome outcome(RunDefinition run, CostModel cost) {
-    return new RoundOutcome(run, cost, round(), mask, before, delta, after, upload, probe(probes));
-  }
-
-  private static Optional<RoundOutcome.Probe> probe(List<ProbeLosses> reported) {
-    long samples = 0;
-    double previous = 0;
-    double current = 0;
-    double smaller = 0;
-    for (ProbeLosses losses : reported) {
-      if (!Double.isFinite(losses.getPrevious() + losses.getCurrent() + losses.getSmaller())) {
-        continue; // one diverging or lying agent must not spoil the mean
-      }
-      samples += losses.getSamples();
-      previous += losses.getSamples() * losses.getPrevious();
-      current += losses.getSamples() * losses.getCurrent();
-      smaller += losses.getSamples() * losses.getSmaller();
-    }
-    return samples == 0
-        ? Optional.empty()
-        : Optional.of(
-            new RoundOutcome.Probe(previous / samples, current / samples, smaller / samples));
+    return new RoundOutcome(run, cost, round(), mask, before, delta, after, upload);
   }
 }

@@ -62,10 +62,8 @@ public final class ModelFold {
   private final Map<Integer, Parts> importances = new HashMap<>();
   private final TreeMap<Integer, MaskPublished> masks = new TreeMap<>();
 
-  /** Submissions of rounds that are still to be folded, by content digest. */
-  private final Map<ByteBuffer, Reported> submissions = new HashMap<>();
-
-  private record Reported(int round, ProbeLosses probe, List<LayerMask> proposedMask) {}
+  /** The masks that agents have proposed in initial pruning, by their submission's digest. */
+  private final Map<ByteBuffer, List<LayerMask>> proposals = new HashMap<>();
 
   /** Never changed, because others may still train from it. A round creates a new one. */
   private float[] parameters;
@@ -201,7 +199,7 @@ public final class ModelFold {
     closed.keySet().removeIf(r -> r < round);
     deltas.keySet().removeIf(r -> r < round);
     importances.keySet().removeIf(r -> r < round);
-    submissions.values().removeIf(submission -> submission.round() < round);
+    if (!RunDefinition.isProposal(round)) { proposals.clear(); }
   }
 
   /** Adds a mask. It applies from its effective round. */
@@ -246,16 +244,9 @@ public final class ModelFold {
 
   /** Adds a submission, admitted or not. Only needed with {@link FoldDetail#DECISIONS}. */
   public void onSubmission(UpdateSubmitted submission) {
-    if (submission.getRound() >= nextRound && submission.getRound() <= run.lastRound()) {
-      // Anybody may write submissions, and a proposed mask may have megabytes.
-      boolean proposes = RunDefinition.isProposal(submission.getRound());
-      submissions.put(
-          ContentDigest.of(submission),
-          new Reported(
-              submission.getRound(),
-              submission.getProbe(),
-              proposes ? submission.getProposedMask() : null));
-      if (!closed.isEmpty()) {
+    if (submission.getRound() >= nextRound && RunDefinition.isProposal(submission.getRound())) {
+ proposals.put(ContentDigest.of(submission), submission.getProposedMask());
+ if (!closed.isEmpty()) {
         advance();
       }
     }
@@ -274,7 +265,7 @@ public final class ModelFold {
       }
       FoldedRound folded = fold(round);
       closed.remove(nextRound);
-      submissions.values().removeIf(submission -> submission.round() <= round.getRound());
+      proposals.clear();
       nextRound++;
       listener.accept(folded);
     }
@@ -302,7 +293,6 @@ public final class ModelFold {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;
-    List<ProbeLosses> probes = decides && isProbed() ? probes(round) : List.of();
     Mask proposed = isProposal() ? proposed(round) : null;
     float[] before = parameters;
     if (skips) {
@@ -317,22 +307,15 @@ public final class ModelFold {
         parameters,
         delta,
         upload,
-        probes,
         proposed,
         deltasDigest,
         run.algorithm().solvesHead() && !skips ? values.longs() : null);
   }
 
-  private List<ProbeLosses> probes(RoundClosed round) {
-    return round.getContributors().stream()
-        .map(contributor -> submissions.get(contributor.getSubmissionDigest()).probe())
-        .filter(Objects::nonNull)
-        .toList();
-  }
 
   private Mask proposed(RoundClosed round) {
     ByteBuffer submission = round.getContributors().getFirst().getSubmissionDigest();
-    return LogTensors.fromLog(run.layout(), submissions.get(submission).proposedMask());
+    return LogTensors.fromLog(run.layout(), proposals.get(submission));
   }
 
   /** Whether the next round to fold proposes a mask that the listener needs. */
@@ -340,10 +323,6 @@ public final class ModelFold {
     return detail == FoldDetail.DECISIONS && RunDefinition.isProposal(nextRound);
   }
 
-  /** Whether the mask asks agents for losses. */
-  private boolean isProbed() {
-    return masks.get(maskVersion).getProbeDensity() != null;
-  }
 
   private boolean isComplete(RoundClosed round) {
     UpdateShape shape = run.shape(round.getRound(), masks.get(maskVersion));
@@ -359,9 +338,9 @@ public final class ModelFold {
         !round.getImportance()
             || (importance != null && importance.isComplete(round, run.uploadValues()));
     return uploaded
-        && (!(isProbed() || isProposal())
+        && (!isProposal()
             || round.getContributors().stream()
-                .allMatch(c -> submissions.containsKey(c.getSubmissionDigest())));
+                .allMatch(c -> proposals.containsKey(c.getSubmissionDigest())));
   }
 
   private void applyDueMask() {

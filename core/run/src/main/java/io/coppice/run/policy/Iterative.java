@@ -10,7 +10,6 @@ import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 import java.util.Map;
-import java.util.OptionalDouble;
 
 /**
  * Iterative magnitude pruning ({@link IterativePruning}): removes the smallest weights of every
@@ -29,14 +28,14 @@ public final class Iterative implements MaskPolicy {
   }
 
   @Override
-  public Inheritance inherits() {
-    return Inheritance.DENSITY;
+  public boolean needsDensity() {
+    return true;
   }
 
   @Override
   public void check(TrainingRun run) {
     PolicyChecks.targetDensity(this, run);
-    PolicyChecks.fullMask(this, run);
+    PolicyChecks.noInitialPruning(this, run);
     IterativePruning.rounds(run.getRounds());
   }
 
@@ -60,7 +59,6 @@ public final class Iterative implements MaskPolicy {
     double rate = IterativePruning.rate(density, rounds.count());
     Mask mask = MagnitudePruning.prune(round.mask(), round.parameters(), rate);
     double pruning = 1 + (round.round() - rounds.first()) / rounds.every();
-    return new PruningDecision(
-        mask, rate, 0, 0, "pruned", Map.of("pruning", pruning), OptionalDouble.empty());
+    return new PruningDecision(mask, rate, 0, 0, "pruned", Map.of("pruning", pruning));
   }
 }

@@ -35,7 +35,7 @@ public interface MaskPolicy {
 
   /** The {@link #SPECIAL_SETTINGS} that the policy uses. */
   default List<Setting<?>> settings() {
-    return inherits() == Inheritance.DENSITY ? List.of(Settings.DENSITY) : List.of();
+    return needsDensity() ? List.of(Settings.DENSITY) : List.of();
   }
 
   /** Whether a setting is only for other policies. */
@@ -44,9 +44,11 @@ public interface MaskPolicy {
         .anyMatch(special -> setting.isIn(special.key()) && !settings().contains(special));
   }
 
-  /** What the policy reuses from a finished run. */
-  default Inheritance inherits() {
-    return Inheritance.NOTHING;
+  /**
+   * Whether the policy prunes to {@code pruning.density}. A comparison passes on that of PruneFL.
+   */
+  default boolean needsDensity() {
+    return false;
   }
 
   /**
@@ -75,8 +77,8 @@ public interface MaskPolicy {
   }
 
   /**
-   * The mask that the run starts from if the definition names none. By default, it has all weights
-   * but those that an imported model has lost already.
+   * The mask that the run starts from. By default, it has all weights but those that an imported
+   * model has lost already.
    *
    * @param parameters the initial model in layout order
    */

@@ -3,10 +3,11 @@ package io.coppice.run.policy;
 import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 
 /** Federated averaging (FedAvg): the mask never changes. */
-public final class NoPruning extends UndecidedPolicy {
+public final class NoPruning implements MaskPolicy {
 
   /** A steered run keeps its width, but validation still decides its learning rate and its end. */
   private static final MaskPolicy STEERED = new WidthPolicy();
@@ -23,7 +24,9 @@ public final class NoPruning extends UndecidedPolicy {
 
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
-    return RunDefinition.isSteered(run) ? STEERED.schedule(run) : super.schedule(run);
+    return RunDefinition.isSteered(run)
+        ? STEERED.schedule(run)
+        : new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING);
   }
 
   @Override
@@ -35,11 +38,16 @@ public final class NoPruning extends UndecidedPolicy {
   public Mask initialMask(RunDefinition run, float[] parameters) {
     return run.isSteered()
         ? STEERED.initialMask(run, parameters)
-        : super.initialMask(run, parameters);
+        : MaskPolicy.super.initialMask(run, parameters);
   }
 
   @Override
   public Decider begin(RunDefinition run) {
-    return run.isSteered() ? STEERED.begin(run) : super.begin(run);
+    if (run.isSteered()) {
+      return STEERED.begin(run);
+    }
+    return _ -> {
+      throw new IllegalStateException("Policy none never decides a mask.");
+    };
   }
 }

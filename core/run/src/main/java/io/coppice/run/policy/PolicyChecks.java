@@ -32,13 +32,4 @@ final class PolicyChecks {
         "Policy %s decides the mask of round 0 itself; remove pruning.initial.",
         policy.name());
   }
-
-  /** Refuses settings that would start the run with anything but the full mask. */
-  static void fullMask(MaskPolicy policy, TrainingRun run) {
-    noInitialPruning(policy, run);
-    checkArgument(
-        run.getStart() == null,
-        "Policy %s starts with all weights; it cannot use the mask of another run.",
-        policy.name());
-  }
 }

@@ -97,8 +97,7 @@ public final class PruneFl implements MaskPolicy {
         result.objectiveBefore(),
         result.objectiveAfter(),
         result.stopReason().name().toLowerCase(Locale.ROOT),
-        bound.isPresent() ? Map.of("bound", bound.getAsDouble()) : Map.of(),
-        OptionalDouble.empty());
+        bound.isPresent() ? Map.of("bound", bound.getAsDouble()) : Map.of());
   }
 
   /** One agent can make a sum negative or infinite, and the run must still get its mask. */

@@ -6,7 +6,6 @@ import io.coppice.schemas.PolicyFigure;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalDouble;
 import java.util.TreeMap;
 
 /**
@@ -17,8 +16,6 @@ import java.util.TreeMap;
  * @param objectiveAfter importance per second of the new mask; 0 if the policy does not use it
  * @param stopReason why the decision ended, in lower case
  * @param figures other numbers behind the decision, by name
- * @param probeDensity if set, agents report the loss of a smaller model until the next mask: it has
- *     this fraction of every layer's weights, the largest ones, in (0, 1]
  */
 public record PruningDecision(
     Mask mask,
@@ -26,8 +23,7 @@ public record PruningDecision(
     double objectiveBefore,
     double objectiveAfter,
     String stopReason,
-    Map<String, Double> figures,
-    OptionalDouble probeDensity) {
+    Map<String, Double> figures) {
 
   public PruningDecision {
     figures = Map.copyOf(figures);
@@ -35,24 +31,11 @@ public record PruningDecision(
 
   /** A decision without figures. */
   public static PruningDecision of(Mask mask, String stopReason) {
-    return new PruningDecision(mask, 0, 0, 0, stopReason, Map.of(), OptionalDouble.empty());
+    return new PruningDecision(mask, 0, 0, 0, stopReason, Map.of());
   }
 
   public PruningDecision with(Map<String, Double> more) {
-    return new PruningDecision(
-        mask, decrease, objectiveBefore, objectiveAfter, stopReason, more, probeDensity);
-  }
-
-  /** Also asks agents for the loss of a smaller model. */
-  public PruningDecision withProbe(double density) {
-    return new PruningDecision(
-        mask,
-        decrease,
-        objectiveBefore,
-        objectiveAfter,
-        stopReason,
-        figures,
-        OptionalDouble.of(density));
+    return new PruningDecision(mask, decrease, objectiveBefore, objectiveAfter, stopReason, more);
   }
 
   /** The figures for a record, in order of their names. */

@@ -3,7 +3,6 @@ package io.coppice.run.policy;
 import io.coppice.engine.model.Mask;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.RunDefinition;
-import java.util.Optional;
 
 /**
  * A closed round, as the input of a mask decision. Vectors have one value per parameter, in layout
@@ -14,7 +13,6 @@ import java.util.Optional;
  * @param delta the mean of the updates; 0 for pruned parameters, and with exact sums
  * @param parameters the model after the round
  * @param upload sum of the agents' importance; null if the run needs none
- * @param probe losses that agents reported; empty if none did
  */
 @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
 public record RoundOutcome(
@@ -25,15 +23,4 @@ public record RoundOutcome(
     float[] before,
     float[] delta,
     float[] parameters,
-    float[] upload,
-    Optional<Probe> probe) {
-
-  /**
-   * Training losses before the local training, as means over the samples that contributors tried.
-   *
-   * @param previous loss of the model before the last round
-   * @param current loss of the model before this round
-   * @param smaller loss of that model with fewer weights ({@link PruningDecision#probeDensity})
-   */
-  public record Probe(double previous, double current, double smaller) {}
-}
+    float[] upload) {}

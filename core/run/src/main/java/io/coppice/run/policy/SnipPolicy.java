@@ -20,14 +20,14 @@ public final class SnipPolicy implements MaskPolicy {
   }
 
   @Override
-  public Inheritance inherits() {
-    return Inheritance.DENSITY;
+  public boolean needsDensity() {
+    return true;
   }
 
   @Override
   public void check(TrainingRun run) {
     PolicyChecks.targetDensity(this, run);
-    PolicyChecks.fullMask(this, run);
+    PolicyChecks.noInitialPruning(this, run);
   }
 
   @Override

@@ -67,7 +67,7 @@ public final class UnitPruning implements MaskPolicy {
 
   @Override
   public void check(TrainingRun run) {
-    PolicyChecks.fullMask(this, run);
+    PolicyChecks.noInitialPruning(this, run);
     Double target = run.getPruning().getTargetCost();
     checkArgument(
         target != null && target > 0 && target < 1,

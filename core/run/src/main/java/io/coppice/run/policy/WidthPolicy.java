@@ -29,7 +29,7 @@ public final class WidthPolicy implements MaskPolicy {
 
   @Override
   public void check(TrainingRun run) {
-    PolicyChecks.fullMask(this, run);
+    PolicyChecks.noInitialPruning(this, run);
     checkArgument(
         RunDefinition.isSteered(run),
         "Policy width needs algorithm %s: a table, Coppice's own network, and no privacy.epsilon.",

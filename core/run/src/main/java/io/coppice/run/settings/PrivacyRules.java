@@ -21,8 +21,6 @@ import java.util.stream.Collectors;
  */
 record PrivacyRules(TrainingRun run, Problems problems) {
 
-  /** The policy for which agents report losses. */
-  private static final String REPORTS_LOSSES = "online";
 
   void check() {
     Privacy privacy = run.getPrivacy();
@@ -47,14 +45,6 @@ record PrivacyRules(TrainingRun run, Problems problems) {
         Settings.INITIAL_PRUNING,
         "In a private run no agent can prune the model alone, because its mask would reveal"
             + " something about its data; leave pruning.initial out.");
-    problems.expect(
-        run.getStart() == null,
-        Settings.POLICY,
-        "A private run cannot start from the mask of another run; use another policy.");
-    problems.expect(
-        !run.getPruning().getPolicy().equals(REPORTS_LOSSES),
-        Settings.POLICY,
-        "Policy online needs the losses of single agents; use another policy in a private run.");
     problems.expect(
         run.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         Settings.EVALUATION_MODE,

@@ -447,38 +447,8 @@ class ModelFoldTest {
     assertThat(decided.delta()).isEqualTo(delta);
     assertThat(decided.mask()).isEqualTo(even);
     assertThat(decided.upload()).isNull();
-    assertThat(decided.probes()).isEmpty();
   }
 
-  @Test
-  void decisionWaitsForTheLossesOfAllContributors() {
-    List<FoldedRound> told = new ArrayList<>();
-    ModelFold fold = fold(deciding(1, DecisionUpload.NOTHING), FoldDetail.DECISIONS, told::add);
-    MaskPublished probing = TestRecords.published(0, 0, full);
-    probing.setProbeDensity(0.5);
-    fold.onMask(probing);
-    fold.restore(1, 0, new float[run.layout().size()]);
-    UpdateSubmitted a = submission("a", new ProbeLosses(5, 3.0, 2.0, 1.0));
-    UpdateSubmitted b = submission("b", null);
-    UpdateSubmitted stranger = submission("c", new ProbeLosses(5, 9.0, 9.0, 9.0));
-    RoundClosed closed = TestRecords.closed(run, 1, 0, full);
-    closed.setContributors(
-        Stream.of(a, b)
-            .map(s -> new Contributor(s.getAgentId(), 100L, ContentDigest.of(s)))
-            .toList());
-    for (AggregateShard block : delta(1, 0, full, 1)) {
-      block.setTotalWeight(200);
-      block.setContributions(List.of(new Contribution("a", 0L), new Contribution("b", 1L)));
-      give(fold, block);
-    }
-    fold.onSubmission(stranger);
-    fold.onSubmission(a);
-    fold.onClosed(closed);
-    assertThat(told).isEmpty();
-    fold.onSubmission(b);
-    assertThat(told).hasSize(1);
-    assertThat(told.getFirst().probes()).containsExactly(a.getProbe());
-  }
 
   @Test
   void listenerGetsTheModelBeforeAndAfterARound() {
@@ -512,19 +482,4 @@ class ModelFoldTest {
     return values;
   }
 
-  private static UpdateSubmitted submission(String agent, ProbeLosses probe) {
-    return UpdateSubmitted.newBuilder()
-        .setRunId("run")
-        .setRound(1)
-        .setAgentId(agent)
-        .setMaskVersion(0)
-        .setWeight(100)
-        .setTrainLoss(1)
-        .setTrainSeconds(1)
-        .setPayloadBytes(1)
-        .setShards(List.of())
-        .setProbe(probe)
-        .setSignature(ByteBuffer.allocate(0))
-        .build();
-  }
 }

@@ -4,9 +4,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.schemas.InitialPruning;
-import io.coppice.schemas.StartMask;
 import io.coppice.schemas.TrainingRun;
-import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -14,8 +12,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Policies refuse wrong definitions before the run starts, and say what is allowed. */
 class PolicyChecksTest {
-
-  private static final StartMask START = new StartMask("ticket", 3, ByteBuffer.allocate(32));
 
   @ParameterizedTest
   @CsvSource({
@@ -38,21 +34,13 @@ class PolicyChecksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"iterative", "snip", "online", "reinit", "random-reinit"})
+  @ValueSource(strings = {"iterative", "snip"})
   void rejectsInitialPruning(String policy) {
     TrainingRun.Builder definition = PolicyRun.definition(policy, 0.5);
     definition.setInitialPruning(new InitialPruning(20, 1, 1, 1, 0.5, 0.1, 5, 1000L));
     assertRefused(
         definition,
         "Policy " + policy + " decides the mask of round 0 itself; remove pruning.initial.");
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"iterative", "snip", "online"})
-  void rejectsTheMaskOfAnotherRun(String policy) {
-    assertRefused(
-        PolicyRun.definition(policy, 0.5).setStart(START),
-        "Policy " + policy + " starts with all weights; it cannot use the mask of another run.");
   }
 
   @Test
@@ -62,30 +50,6 @@ class PolicyChecksTest {
         "Iterative pruning prunes 20 times in the first half of a run, so the run needs at least"
             + " 40 rounds, not 39.");
     assertAccepted(PolicyRun.definition("iterative", 0.1).setRounds(40));
-  }
-
-  @Test
-  void onlineNeedsASecondEvaluation() {
-    assertRefused(
-        PolicyRun.definition("online", null).setRounds(10),
-        "Policy online decides from the second evaluation on, after round 10, so the run needs"
-            + " more than 10 rounds.");
-    assertAccepted(PolicyRun.definition("online", null).setRounds(11));
-  }
-
-  @Test
-  void fixedMasksNeedASourceRun() {
-    assertRefused(
-        PolicyRun.definition("reinit", null),
-        "Policy reinit needs the mask of a finished run; 'coppice compare' sets it.");
-    assertRefused(
-        PolicyRun.definition("random-reinit", null).setInitialSeed(8L),
-        "Policy random-reinit needs the mask of a finished run; 'coppice compare' sets it.");
-    assertRefused(
-        PolicyRun.definition("random-reinit", null).setStart(START),
-        "Policy random-reinit needs a seed; 'coppice compare' sets it.");
-    assertAccepted(PolicyRun.definition("reinit", null).setStart(START));
-    assertAccepted(PolicyRun.definition("random-reinit", null).setStart(START).setInitialSeed(8L));
   }
 
   @Test

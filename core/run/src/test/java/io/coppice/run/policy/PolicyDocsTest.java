@@ -39,7 +39,7 @@ class PolicyDocsTest {
     float[] parameters = new float[120];
     Mask initial = policy.initialMask(run, parameters);
     Mask next =
-        policy.begin(run).decide(PolicyRun.round(run, 50, initial, parameters, null, null)).mask();
+        policy.begin(run).decide(PolicyRun.round(run, 50, initial, parameters, null)).mask();
     assertThat(initial.keptPerLayer()).containsExactly(25, 5);
     assertThat(next.keptPerLayer()).containsExactly(25, 5);
     assertThat(next).isNotEqualTo(initial).isNotEqualTo(Mask.full(run.layout()));

@@ -78,8 +78,7 @@ final class PolicyRun {
       int round,
       Mask mask,
       float[] parameters,
-      float[] upload,
-      RoundOutcome.Probe probe) {
+      float[] upload) {
     double[] seconds = new double[run.layout().prunable().size()];
     java.util.Arrays.fill(seconds, 0.004);
     return new RoundOutcome(
@@ -90,7 +89,6 @@ final class PolicyRun {
         parameters,
         new float[parameters.length],
         parameters,
-        upload,
-        Optional.ofNullable(probe));
+        upload);
   }
 }

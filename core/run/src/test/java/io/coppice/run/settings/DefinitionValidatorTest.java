@@ -133,9 +133,6 @@ class DefinitionValidatorTest {
   @Test
   void privateRunsRejectSettingsThatRevealAgents() {
     refusesInPrivate(
-        run -> run.getPruning().setPolicy("online"),
-        "Policy online needs the losses of single agents; use another policy in a private run.");
-    refusesInPrivate(
         run -> run.getEvaluation().setMode(EvaluationMode.FEDERATED),
         "Federated evaluation reveals how well the model fits each agent's data; use"
             + " evaluation.mode central in a private run.");

@@ -109,7 +109,6 @@ class LiveRunsTest {
             null,
             List.of(),
             null,
-            null,
             NONE);
     mask.setDigest(ContentDigest.of(mask));
     take(Topic.MASKS, serdes.masks, mask);

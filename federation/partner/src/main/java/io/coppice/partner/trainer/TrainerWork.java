@@ -104,7 +104,6 @@ final class TrainerWork {
         ClientUpdate.secondsSince(start),
         new Values.Mean(delta),
         round.needsGradients() ? upload(model, checked(update.gradients())) : Optional.empty(),
-        Optional.empty(),
         Optional.empty());
   }
 

@@ -80,8 +80,7 @@ record InitialWork(RunDefinition run, String agentId, ClientWork.Turn turn) {
               ClientUpdate.secondsSince(start.get()),
               new Values.Mean(model.mask().gather(delta)),
               Optional.empty(),
-              Optional.of(result.mask()),
-              Optional.empty()));
+              Optional.of(result.mask())));
     } catch (CancellationException e) {
       return Optional.empty();
     }

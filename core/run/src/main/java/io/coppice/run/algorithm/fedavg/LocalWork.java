@@ -45,7 +45,6 @@ final class LocalWork implements ClientWork {
    */
   private final float[] accumulated;
 
-  private LossProbe probe;
 
   private List<Network.LayerChoice> choices = List.of();
 
@@ -90,7 +89,6 @@ final class LocalWork implements ClientWork {
     int round = model.nextRound();
     boolean upload = run.uploadsIn(round);
     int[] samples = samples(round);
-    Optional<ProbeLosses> probed = probe(model, samples);
     float[] importance =
         upload && accumulated == null ? new float[run.layout().size()] : accumulated;
     return device.train(
@@ -122,8 +120,7 @@ final class LocalWork implements ClientWork {
               new Values.Mean(
                   update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
               upload ? Optional.of(uploaded(importance, model)) : Optional.empty(),
-              Optional.empty(),
-              probed.filter(losses -> losses.getSamples() <= weight));
+              Optional.empty());
         });
   }
 
@@ -158,35 +155,11 @@ final class LocalWork implements ClientWork {
     return importance;
   }
 
-  private Optional<ProbeLosses> probe(RunModel model, int[] samples) throws InterruptedException {
-    Double density = model.published().getProbeDensity();
-    if (density == null || run.isPrivate()) { // a forged mask must not make it publish losses
-      return Optional.empty();
-    }
-    if (probe == null) {
-      probe = new LossProbe(run, data.train());
-    }
-    return device.compute(() -> probe.losses(model, density, samples));
-  }
 
-  /** The model before this round is what the next one is compared with. */
-  @Override
-  public void folded(int round, float[] before, Mask mask) {
-    if (probe != null) {
-      probe.folded(round, before, mask);
-    }
-  }
 
   @Override
   public List<Network.LayerChoice> choices() {
     return choices;
   }
 
-  @Override
-  public void close() {
-
-    if (probe != null) {
-      probe.close();
-    }
-  }
 }

@@ -60,8 +60,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
         Steering.NETWORK);
     problems.expect(
         List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING).contains(pruning.getPolicy())
-            && definition.getInitialPruning() == null
-            && definition.getStart() == null,
+            && definition.getInitialPruning() == null,
         Settings.POLICY,
         "Algorithm %s needs pruning.policy width or none, without pruning.initial; use fedavg for others.",
         name());

@@ -110,7 +110,6 @@ final class TableWork implements ClientWork {
         seconds,
         new Values.Mean(update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
         Optional.of(errors).filter(_ -> run.uploadsIn(round)),
-        Optional.empty(),
         Optional.empty());
   }
 

@@ -164,7 +164,7 @@ public final class Solve extends NetworkAlgorithm {
             ? new Surgeon().schedule(run.definition()).equals(pruning.getDecisions())
                 && pruning.getTargetDensity() != null
             : run.prunesNothing() && run.decisions().count() == 0;
-    return isScheduled && run.firstRound() == 0 && run.definition().getStart() == null;
+    return isScheduled && run.firstRound() == 0;
   }
 
   @Override

@@ -5,7 +5,6 @@ import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.RandomMask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.policy.RoundOutcome;
@@ -28,8 +27,8 @@ public final class RandomSparse implements MaskPolicy {
 
   /** Takes the density from --density, or in a comparison from the prunefl run. */
   @Override
-  public Inheritance inherits() {
-    return Inheritance.DENSITY;
+  public boolean needsDensity() {
+    return true;
   }
 
   @Override
