@@ -200,11 +200,6 @@ class BadInputTest {
           tail --limit 0 --dir TMP               | --limit is 0; it must be at least 1.
           tail rounds --dir TMP                  | --dir TMP has no log of a demo or a comparison.
           serve --dir TMP/none                   | --dir TMP/none has no log of a demo or a comparison.
-          model benchmark --dir TMP --batch 1,0          | --batch is 0; it must be at least 1.
-          model benchmark --dir TMP --images 0           | --images is 0; it must be at least 1.
-          model benchmark --dir TMP --data TMP/data --images 21 | --images is 21; there are only 20 test images.
-          model benchmark --dir TMP --data TMP/none      | --data: There is no file or directory TMP/none.
-          model benchmark --dir TMP --report TMP         | --report TMP cannot be written: it is a directory.
           predict --dir TMP --data TMP/data --predictions TMP | --predictions TMP cannot be written: it is a directory.
           predict --dir TMP --data TMP/data --predictions TMP/none/p.csv | --predictions TMP/none/p.csv cannot be written: there is no directory TMP/none.
           predict --dir TMP --data TMP/data --predictions TMP/p.csv | --dir TMP has no log of a demo or a comparison.

@@ -11,7 +11,6 @@ import io.coppice.data.image.Frame;
 import io.coppice.data.table.Row;
 import io.coppice.data.table.RowEncoder;
 import io.coppice.data.table.RowReader;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.inference.PhotoChecks.Pixels;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
@@ -69,7 +68,7 @@ public final class Model implements AutoCloseable {
         checks.known().isEmpty()
             ? new int[0]
             : NoveltyDetector.usedFeatures(model.architecture().stack(), model.parameters());
-    predictor = model.predictor(1, KernelPolicy.USUAL);
+    predictor = model.predictor(1);
   }
 
   /**

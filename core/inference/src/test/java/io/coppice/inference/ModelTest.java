@@ -13,7 +13,6 @@ import io.coppice.data.PixelScaling;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
@@ -105,8 +104,7 @@ class ModelTest {
             .preprocess(read.data(), COLOURED.stack().input());
     try (Model saved = Model.open(file);
         Predictor predictor =
-            new Predictor(
-                COLOURED, read.loss(), read.parameters(), read.mask(), 3, KernelPolicy.USUAL)) {
+            new Predictor(COLOURED, read.loss(), read.parameters(), read.mask(), 3)) {
       predictor.read(data, 0, 3);
       predictor.compute();
       for (int i = 0; i < data.size(); i++) {

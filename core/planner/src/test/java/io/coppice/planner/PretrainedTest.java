@@ -10,7 +10,6 @@ import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.model.ParameterTensor;
@@ -232,12 +231,7 @@ class PretrainedTest {
 
     try (Predictor predictor =
         new Predictor(
-            network.architecture(),
-            Loss.SOFTMAX_CROSS_ENTROPY,
-            parameters,
-            Mask.full(layout),
-            1,
-            KernelPolicy.USUAL)) {
+            network.architecture(), Loss.SOFTMAX_CROSS_ENTROPY, parameters, Mask.full(layout), 1)) {
       predictor.read(input);
       predictor.compute();
 

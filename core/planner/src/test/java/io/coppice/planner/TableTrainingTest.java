@@ -9,7 +9,6 @@ import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
@@ -131,7 +130,7 @@ class TableTrainingTest {
     float[] model = train(run, data);
 
     try (Predictor predictor =
-        new Predictor(run.architecture(), run.loss(), model, mask(run), 100, KernelPolicy.USUAL)
+        new Predictor(run.architecture(), run.loss(), model, mask(run), 100)
             .calibrated(run.logitOffsets())) {
       predictor.read(
           run.preprocess(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);

@@ -98,7 +98,6 @@ class CloneGuidesTest {
       String run = exported.replaceFirst("(?s).*?Run (\\S+),.*", "$1");
       assertThat(laptop.shell(guide.next("coppice-data/...", "small").replace("RUN", run)))
           .contains("after round 20");
-      assertThat(laptop.shell(guide.next("benchmark") + " --batch 1")).contains("accuracy");
 
       String port = String.valueOf(FreePorts.next());
       String java = "PATH='%s/bin' ".formatted(System.getProperty("java.home"));

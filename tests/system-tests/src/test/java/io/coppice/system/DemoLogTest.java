@@ -95,8 +95,8 @@ class DemoLogTest {
           .containsPattern("Seal: [0-9a-f]{64}");
       itsLogCanBeTailed();
       aRoundIsExplained();
-      String headline = aModelOfTheLogPredicts(data, figures.get("rounds"));
-      anExportedModelPredictsAsThatOfTheLog(data, headline);
+      aModelOfTheLogPredicts(data, figures.get("rounds"));
+      anExportedModelPredictsAsThatOfTheLog(data);
       assertThat(trained.out())
           .containsPattern(
               "ONNX file +" + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
@@ -302,51 +302,20 @@ class DemoLogTest {
         .isEqualTo("Run %s has closed rounds 0 to 1, but not round 2.", run);
   }
 
-  /** Leaves the predictions of the newest model in a file. Returns its first line of output. */
-  private String aModelOfTheLogPredicts(Path data, JsonNode rounds) throws IOException {
-    Path report = temporary.resolve("predict.json");
+  /** Leaves the predictions of the newest model in a file. */
+  private void aModelOfTheLogPredicts(Path data, JsonNode rounds) throws IOException {
     Path predictions = temporary.resolve("predictions.csv");
-    CommandRun answers = onLog("predict", "--data=" + data, "--predictions=" + predictions);
-    assertThat(answers.err()).contains("Answered: 20 of 20");
-    List<String> predict = List.of("model", "benchmark", "--data", data.toString());
-
-    CommandRun newest = onLog(with(predict, "--batch=1,3", "--report=" + report));
-    assertThat(newest.err()).isEmpty();
-    assertThat(newest.exitCode()).isZero();
-    assertThat(newest.out())
-        .contains("after round 1: lenet5, mask 1, density 0.")
-        .contains(
-            "Dense and pruned predict the same class for all 20 samples; their logits differ");
-    assertThat(newest.out().lines().filter(line -> line.matches(" +[13] +(dense|pruned) .*")))
-        .hasSize(4);
-    JsonNode figures = JSON.readTree(report.toFile());
-    assertThat(figures.get("round").intValue()).isEqualTo(1);
-    assertThat(figures.get("density").doubleValue()).isLessThan(0.95);
-    assertThat(figures.get("pruned").get("parameters").intValue())
-        .isLessThan(figures.get("dense").get("parameters").intValue());
-    assertThat(figures.get("batches").findValuesAsText("batch")).containsExactly("1", "3");
-    for (JsonNode side : figures.get("batches").findValues("pruned")) {
-      assertThat(side.get("wallClockMillis").get("p50").doubleValue()).isPositive();
-      assertThat(side.get("accuracy").doubleValue()).isEqualTo(accuracy(predictions));
-    }
+    List<String> predict = List.of("predict", "--data=" + data, "--predictions=" + predictions);
 
     // The first round was trained and evaluated under the full mask.
-    CommandRun first = onLog(with(predict, "--batch=1", "--report=" + report, "--round=0"));
-    assertThat(first.exitCode()).isZero();
-    figures = JSON.readTree(report.toFile());
-    assertThat(figures.get("maskVersion").intValue()).isZero();
-    assertThat(figures.get("density").doubleValue()).isEqualTo(1);
-    for (JsonNode side : figures.get("batches").findValues("dense")) {
-      assertThat(side.get("accuracy")).isEqualTo(rounds.get(0).get("accuracy"));
-    }
+    assertThat(onLog(with(predict, "--round=0")).exitCode()).isZero();
+    assertThat(accuracy(predictions)).isEqualTo(rounds.get(0).get("accuracy").doubleValue());
 
-    assertThat(figures.get("run").textValue()).isEqualTo(run);
     assertRefused(
         with(predict, "--round=2"),
         "--round is 2; run " + run + " has models for -1 (the initial model) to 1.");
     assertRefused(with(predict, "other"), "The log has no run other.");
-    assertRefused(with(predict, "--batch=21"), "--batch is 21; there are only 20 images.");
-    return newest.out().lines().findFirst().orElseThrow();
+    assertThat(onLog(with(predict)).err()).contains("Answered: 20 of 20");
   }
 
   private void assertRefused(String[] call, String sentence) {
@@ -357,7 +326,7 @@ class DemoLogTest {
   }
 
   /** Reads only the files. */
-  private void anExportedModelPredictsAsThatOfTheLog(Path data, String headline) throws Exception {
+  private void anExportedModelPredictsAsThatOfTheLog(Path data) throws Exception {
     Path predictions = temporary.resolve("predictions.csv");
     List<String> predict = new ArrayList<>(List.of("predict", "--data", data.toString()));
     predict.addAll(List.of("--predictions", predictions.toString()));
@@ -367,7 +336,7 @@ class DemoLogTest {
 
     Path onnx = temporary.resolve("model.ONNX");
     CommandRun run = export(onnx);
-    assertThat(run.out().lines()).first().isEqualTo(headline);
+    assertThat(run.out().lines()).first().asString().contains("after round 1: lenet5, mask 1, density 0.");
     assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
     CommandRun alone = CommandRun.of(with(predict, "--model=" + onnx));
     assertThat(alone.exitCode()).isZero();

@@ -5,23 +5,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
-import io.coppice.testing.Tools;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.OS;
 
 /** Small accidents of a coalition, and what people read then. */
 @Tag("slow")
 class MishapsTest extends CoalitionStory {
-  private static final Path SCRIPT = Path.of("/usr/bin/script");
 
   @Test
   void coalitionOutlastsThem() throws Exception {
@@ -48,7 +44,6 @@ class MishapsTest extends CoalitionStory {
     reboot(hospitals.get(1));
     reboot(hospitals.get(2));
     awaitEnd("stay-2");
-    progressStaysInOneLine();
   }
 
   private void moveHost() throws IOException {
@@ -83,17 +78,5 @@ class MishapsTest extends CoalitionStory {
     twin.await("If it runs twice, stop this copy.");
     awaitAbsent("stay-2", "a", "the partner runs twice");
     twin.kill();
-  }
-
-  private void progressStaysInOneLine() throws IOException {
-    Tools.need(OS.LINUX.isCurrentOs() && Files.isExecutable(SCRIPT), "script of util-linux");
-    try (Machine terminal = new Machine(directory.resolve("terminal"), SCRIPT, Map.of())) {
-      String typed =
-          "cd ../operator && '%s' model benchmark stay-1 --data old.csv --batch 1"
-              .formatted(COPPICE.toRealPath());
-      assertThat(terminal.run("-qec", typed, "/dev/null"))
-          .contains("\rbatches of 1 ")
-          .doesNotContain("u000d");
-    }
   }
 }

@@ -25,7 +25,7 @@ public final class ProgressLine implements AutoCloseable {
 
   /**
    * @param terminal takes the line
-   * @param what the task, such as {@code batches of 20}
+   * @param what the task, such as {@code export}
    */
   public ProgressLine(PrintWriter terminal, String what) {
     this.terminal = terminal instanceof PlainWriter plain ? plain : new PlainWriter(terminal);

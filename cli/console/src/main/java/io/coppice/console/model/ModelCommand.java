@@ -6,10 +6,5 @@ import picocli.CommandLine.Command;
 @Command(
     name = "model",
     mixinStandardHelpOptions = true,
-    subcommands = {
-      ModelCheckCommand.class,
-      ModelExportCommand.class,
-      ModelBenchmarkCommand.class,
-      ModelUseCommand.class
-    })
+    subcommands = {ModelCheckCommand.class, ModelExportCommand.class, ModelUseCommand.class})
 public final class ModelCommand {}

@@ -100,9 +100,7 @@ public final class PredictCommand extends Subcommand {
     file.ifPresent(path -> UserError.checkWritable("--predictions", path));
     json |= isTopic(predictions) || String.valueOf(predictions).matches("(?i).*\\.(jsonl?|ndjson)");
     if ((data == null) == (video == null)) {
-      throw UserError.badInput(
-          "Name the new data with either --data or --video; 'coppice model benchmark' measures"
-              + " speed.");
+      throw UserError.badInput("Name the new data with either --data or --video.");
     }
     if (video == null
         && (objects != null || annotated != null || crops != null || !excluded.isEmpty())) {

@@ -5,7 +5,6 @@ import static io.coppice.common.Preconditions.format;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
 import io.coppice.data.Target;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
@@ -60,7 +59,7 @@ public final class Predictions {
     favoured = new int[inputs.size()];
     values = new double[inputs.size()][];
     int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack);
-    try (Predictor predictor = model.predictor(batch, KernelPolicy.USUAL)) {
+    try (Predictor predictor = model.predictor(batch)) {
       for (int i = 0; i < inputs.size(); i++) {
         int at = i % batch;
         if (at == 0) {

@@ -7,7 +7,6 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.image.ImageInput;
 import io.coppice.data.image.Images;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
@@ -69,8 +68,8 @@ public record TrainedModel(
   }
 
   /** Computes the model, for batches of so many samples. */
-  public Predictor predictor(int batch, KernelPolicy policy) {
-    return new Predictor(architecture, loss, parameters, mask, batch, policy).calibrated(offsets);
+  public Predictor predictor(int batch) {
+    return new Predictor(architecture, loss, parameters, mask, batch).calibrated(offsets);
   }
 
   /**

@@ -30,19 +30,12 @@ public final class Predictor implements AutoCloseable {
    * @param loss what the model was trained with, which also turns its logits into probabilities
    * @param parameters all parameters, in layout order; pruned ones are ignored
    * @param batch images per batch, at least 1
-   * @param policy which layers are sparse
    * @throws IllegalArgumentException if model or mask do not fit the network
    */
-  public Predictor(
-      Architecture architecture,
-      Loss loss,
-      float[] parameters,
-      Mask mask,
-      int batch,
-      KernelPolicy policy) {
+  public Predictor(Architecture architecture, Loss loss, float[] parameters, Mask mask, int batch) {
     this.architecture = architecture;
     this.loss = loss;
-    this.network = Network.forInference(architecture.stack(), batch, policy);
+    this.network = Network.forInference(architecture.stack(), batch, KernelPolicy.USUAL);
     this.images = new float[Math.multiplyExact(batch, architecture.stack().input().size())];
     this.logits = new float[batch * architecture.classes()];
     try {
@@ -68,20 +61,6 @@ public final class Predictor implements AutoCloseable {
     return architecture.classes();
   }
 
-  /** How the prunable layers are computed, in layout order. */
-  public List<Network.LayerChoice> choices() {
-    return network.choices();
-  }
-
-  /**
-   * Checks that images and classes are those of a network.
-   *
-   * @throws IllegalArgumentException if they are not
-   */
-  public static void checkFits(Dataset data, Architecture architecture) {
-    LabelledBatch.checkFits(data, architecture);
-  }
-
   /**
    * Reads images as the next batch.
    *
@@ -91,7 +70,7 @@ public final class Predictor implements AutoCloseable {
    * @throws IndexOutOfBoundsException if there are not so many images
    */
   public void read(Dataset data, int from, int count) {
-    checkFits(data, architecture);
+    LabelledBatch.checkFits(data, architecture);
     for (int i = 0; i < count; i++) {
       data.copySample(from + i, images, i * data.sampleSize());
     }

@@ -1,7 +1,6 @@
 package io.coppice.learning.training;
 
 import io.coppice.data.Dataset;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
@@ -58,8 +57,7 @@ public final class Scores {
     int classes = network.classes();
     float[] outputs = new float[samples.size() * classes];
     int batch = Evaluator.batchSize(network.stack());
-    try (Predictor predictor =
-        new Predictor(network, loss, model, mask, batch, KernelPolicy.USUAL)) {
+    try (Predictor predictor = new Predictor(network, loss, model, mask, batch)) {
       for (int from = 0; from < samples.size(); from += batch) {
         int count = Math.min(batch, samples.size() - from);
         predictor.read(samples, from, count);

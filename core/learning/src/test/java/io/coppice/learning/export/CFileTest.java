@@ -256,8 +256,7 @@ class CFileTest {
                 model.loss(),
                 model.parameters(),
                 model.mask(),
-                1,
-                KernelPolicy.USUAL)
+                1)
             .calibrated(model.offsets())) {
       engine.read(prepared);
       engine.compute();

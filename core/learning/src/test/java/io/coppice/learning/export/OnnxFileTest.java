@@ -354,7 +354,7 @@ class OnnxFileTest {
     assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(zeroed(model));
     assertThat(OnnxFile.read(file).offsets()).isEqualTo(offsets);
     try (OrtSession session = RUNTIME.createSession(file.toString());
-        Predictor ours = OnnxFile.read(file).predictor(1, KernelPolicy.USUAL)) {
+        Predictor ours = OnnxFile.read(file).predictor(1)) {
       for (int i = -10; i <= 10; i++) {
         float[] sample = {i / 5f, -i / 7f, i % 3, i % 2};
         ours.read(sample);

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
@@ -25,14 +24,14 @@ class PredictorTest {
   private final Mask third = RandomMask.of(lenet.layout(), 1.0 / 3, 5);
   private final Dataset data = Stripes.images(IMAGES, 3);
 
-  private Predictor predictor(Loss loss, int batch, KernelPolicy policy) {
-    return new Predictor(lenet, loss, model, third, batch, policy);
+  private Predictor predictor(Loss loss, int batch) {
+    return new Predictor(lenet, loss, model, third, batch);
   }
 
   @Test
   void predictsTheClassWithTheHighestLogit() {
     for (Loss loss : List.of(Loss.SOFTMAX_CROSS_ENTROPY, Loss.BCE_WITH_LOGITS)) {
-      try (Predictor predictor = predictor(loss, IMAGES, KernelPolicy.USUAL)) {
+      try (Predictor predictor = predictor(loss, IMAGES)) {
         predictor.read(data, 0, IMAGES);
         predictor.compute();
         for (int i = 0; i < IMAGES; i++) {
@@ -57,7 +56,7 @@ class PredictorTest {
   void firstOfEqualLogitsWins() {
     float[] nothing = new float[model.length];
     try (Predictor predictor =
-        new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, nothing, third, 1, KernelPolicy.USUAL)) {
+        new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, nothing, third, 1)) {
       predictor.read(data, 0, 1);
       predictor.compute();
       assertThat(predictor.predicted(0)).isZero();
@@ -68,7 +67,7 @@ class PredictorTest {
   void rejectsInputThatDoesNotFit() {
     Dataset larger =
         Dataset.ofBytes(new Dataset.Shape(1, 13, 12, 3), new byte[13 * 12], new int[1]);
-    try (Predictor predictor = predictor(Loss.SOFTMAX_CROSS_ENTROPY, BATCH, KernelPolicy.USUAL)) {
+    try (Predictor predictor = predictor(Loss.SOFTMAX_CROSS_ENTROPY, BATCH)) {
       assertThatThrownBy(() -> predictor.read(larger, 0, 1))
           .hasMessage(
               "The network takes images of 1 x 12 x 12 (channels, rows, columns), but the data set"
@@ -79,9 +78,7 @@ class PredictorTest {
           .isInstanceOf(IndexOutOfBoundsException.class);
     }
     assertThatThrownBy(
-            () ->
-                new Predictor(
-                    lenet, Loss.SOFTMAX_CROSS_ENTROPY, new float[7], third, 1, KernelPolicy.USUAL))
+            () -> new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, new float[7], third, 1))
         .hasMessageEndingWith("parameters, not 7.");
   }
 }

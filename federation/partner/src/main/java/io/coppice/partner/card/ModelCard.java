@@ -13,7 +13,6 @@ import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.inference.Model;
@@ -442,7 +441,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** The fastest answer within a moment. Java may get faster after that. */
   private double secondsPerAnswer() {
-    try (Predictor predictor = CompactModel.of(model).predictor(1, KernelPolicy.USUAL)) {
+    try (Predictor predictor = CompactModel.of(model).predictor(1)) {
       predictor.read(new float[model.architecture().stack().input().size()]);
       long fastest = Long.MAX_VALUE;
       long end = System.nanoTime() + TIMED.toNanos();

@@ -1,2 +1,0 @@
-/** Times sparse against dense inference. */
-package io.coppice.console.benchmark;
