@@ -3,9 +3,7 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.model.RandomMask;
-import io.coppice.pruning.LargestImportance;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Values;
@@ -29,7 +27,6 @@ import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.SplittableRandom;
 import org.apache.avro.Schema;
 import org.junit.jupiter.api.Test;
 
@@ -60,26 +57,20 @@ class UploadBytesTest {
 
   @Test
   void anUpdateOfConv2IsATenthOfTheDenseModel() {
-    Upload float32 =
-        upload("conv2", 62, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, null, false);
+    Upload float32 = upload("conv2", 62, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, false);
     assertThat(float32.dense()).isEqualTo(4 * 6_603_710L);
     assertThat(float32.share()).isBetween(0.1, 0.102);
 
-    Upload bfloat16 =
-        upload("conv2", 62, TensorEncoding.BFLOAT16, TensorEncoding.BFLOAT16, null, false);
+    Upload bfloat16 = upload("conv2", 62, TensorEncoding.BFLOAT16, TensorEncoding.BFLOAT16, false);
     assertThat(bfloat16.share()).isBetween(0.05, 0.052);
-    Upload int8 = upload("conv2", 62, TensorEncoding.INT8, TensorEncoding.BFLOAT16, null, false);
+    Upload int8 = upload("conv2", 62, TensorEncoding.INT8, TensorEncoding.BFLOAT16, false);
     assertThat(int8.share()).isBetween(0.025, 0.027);
   }
 
   @Test
-  void anUpdateOfConv2WithImportanceIsLessThanHalfOfIt() {
-    Upload all = upload("conv2", 62, TensorEncoding.FLOAT32, TensorEncoding.UFLOAT8, null, true);
-    assertThat(all.share()).isBetween(0.35, 0.352);
-
-    Upload share =
-        upload("conv2", 62, TensorEncoding.BFLOAT16, TensorEncoding.SPARSE_UFLOAT8, 0.1, true);
-    assertThat(share.share()).isBetween(0.12, 0.15);
+  void anUpdateOfConv2WithImportanceIsLessThanAThirdOfIt() {
+    Upload all = upload("conv2", 62, TensorEncoding.INT8, TensorEncoding.UFLOAT8, true);
+    assertThat(all.share()).isBetween(0.275, 0.28);
   }
 
   /**
@@ -88,8 +79,7 @@ class UploadBytesTest {
    */
   @Test
   void anUpdateOfLeNet5IsATenthOfItsWeightsAndAllBiases() {
-    Upload upload =
-        upload("lenet5", 10, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, null, false);
+    Upload upload = upload("lenet5", 10, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, false);
     assertThat(upload.dense()).isEqualTo(4 * 61_706L);
     assertThat(upload.payload()).isEqualTo(4 * (6_147L + 236L));
     assertThat(upload.sent() - upload.payload()).isLessThan(800);
@@ -101,10 +91,9 @@ class UploadBytesTest {
       int classes,
       TensorEncoding delta,
       TensorEncoding importance,
-      Double share,
       boolean reconfiguration) {
     TrustedRecords.register();
-    RunDefinition run = RunDefinition.of(run(network, classes, delta, importance, share), 0);
+    RunDefinition run = RunDefinition.of(run(network, classes, delta, importance), 0);
     Mask mask = RandomMask.of(run.layout(), DENSITY, 1);
     ClientUpdate update =
         new ClientUpdate(
@@ -114,7 +103,7 @@ class UploadBytesTest {
             0.5,
             0.25,
             new Values.Mean(new float[mask.activeParameters()]),
-            reconfiguration ? Optional.of(importance(mask, share)) : Optional.empty(),
+            reconfiguration ? Optional.of(new float[run.layout().size()]) : Optional.empty(),
             Optional.empty());
     UpdateRecords records =
         new UpdateEncoder(
@@ -141,22 +130,8 @@ class UploadBytesTest {
     return (long) key.length() + value.length + KAFKA_BYTES_A_RECORD;
   }
 
-  /** Positive throughout, so that no value of the share is left out for being zero. */
-  private static float[] importance(Mask mask, Double share) {
-    ParameterLayout layout = mask.layout();
-    SplittableRandom random = new SplittableRandom(1);
-    float[] importance = new float[layout.size()];
-    for (int i = 0; i < importance.length; i++) {
-      importance[i] = (float) Math.exp(4 * random.nextGaussian());
-    }
-    if (share != null) {
-      LargestImportance.keep(mask, importance, share);
-    }
-    return importance;
-  }
-
   private static TrainingRun run(
-      String network, int classes, TensorEncoding delta, TensorEncoding importance, Double share) {
+      String network, int classes, TensorEncoding delta, TensorEncoding importance) {
     int layers =
         new io.coppice.engine.nn.Architecture(network, 1, 28, 28, classes)
             .layout()
@@ -168,7 +143,6 @@ class UploadBytesTest {
             .setShardValues(65_536)
             .setCost(new CostCoefficients("test", 1.0, 1.0, Collections.nCopies(layers, 1.0), null))
             .setEncoding(new Encodings(delta, importance, TensorEncoding.FLOAT32, 0));
-    run.getPruning().setImportanceShare(share);
     return run.build();
   }
 

@@ -188,7 +188,7 @@ class ShardAggregatorTest {
   }
 
   @Test
-  void rejectsDamagedSparseShards() {
+  void rejectsDamagedEightBitFloats() {
     float[] importance = new float[PARAMETERS];
     importance[TestUpdate.SHARDS.from(1) + 1] = 3;
     TestUpdate update = new TestUpdate(RUN, "a", null, 0, 0, 20, values(1), importance);
@@ -198,23 +198,19 @@ class ShardAggregatorTest {
             .findFirst()
             .orElseThrow();
     assertThat(shard.getValueCount()).isEqualTo(4);
-    // The bytes are unit, bitmap and code. The second of four values is 3.
-    assertThat(sparse(update, shard, 4, 0x75, 0x02, 0xfc)).isNull();
-    assertThat(sparse(update, shard, 4, 0x75, 0x03, 0xfc)).isEqualTo(RejectReason.MALFORMED);
-    assertThat(sparse(update, shard, 4, 0x75, 0x02, 0xf4, 0xfc)).isEqualTo(RejectReason.MALFORMED);
-    assertThat(sparse(update, shard, 4, 0x75, 0x12, 0xf4, 0xfc)).isEqualTo(RejectReason.MALFORMED);
-    assertThat(sparse(update, shard, 4, 0x75, 0x02, 0)).isEqualTo(RejectReason.MALFORMED);
-    assertThat(sparse(update, shard, 4, 0xf4, 0x02, 0xf4)).isEqualTo(RejectReason.MALFORMED);
-    assertThat(sparse(update, shard, 4, 0xff, 0x00)).isEqualTo(RejectReason.NON_FINITE);
-    assertThat(sparse(update, shard, 4, 0x75)).isEqualTo(RejectReason.WRONG_SHAPE);
-    assertThat(sparse(update, shard, 0, 0x75)).isEqualTo(RejectReason.WRONG_SHAPE);
-    assertThat(sparse(update, shard, 4)).isEqualTo(RejectReason.WRONG_SHAPE);
-    assertThat(sparse(update, shard, Integer.MAX_VALUE, 0x75, 0x02, 0xfc))
+    // The bytes are the unit and four codes. The second value is 3.
+    assertThat(reason(shard, 4, 0x75, 0, 0xfc, 0, 0)).isNull();
+    assertThat(reason(shard, 4, 0xf4, 0, 0xfc, 0, 0)).isEqualTo(RejectReason.MALFORMED);
+    assertThat(reason(shard, 4, 0xff, 0, 0, 0, 0)).isEqualTo(RejectReason.NON_FINITE);
+    assertThat(reason(shard, 4, 0x75)).isEqualTo(RejectReason.WRONG_SHAPE);
+    assertThat(reason(shard, 0, 0x75)).isEqualTo(RejectReason.WRONG_SHAPE);
+    assertThat(reason(shard, 4)).isEqualTo(RejectReason.WRONG_SHAPE);
+    assertThat(reason(shard, Integer.MAX_VALUE, 0x75, 0x02, 0xfc))
         .isEqualTo(RejectReason.WRONG_SHAPE);
   }
 
-  /** The reason to reject a shard with these bytes in SPARSE_UFLOAT8; null if it is valid. */
-  private RejectReason sparse(TestUpdate update, UpdateShard shard, int count, int... bytes) {
+  /** The reason to reject a shard with these bytes in UFLOAT8; null if it is valid. */
+  private RejectReason reason(UpdateShard shard, int count, int... bytes) {
     restart(ShardAggregator.DEFAULT_ROOM);
     ByteBuffer values = ByteBuffer.allocate(bytes.length);
     for (int value : bytes) {
@@ -223,7 +219,7 @@ class ShardAggregatorTest {
     send(
         UpdateShard.newBuilder(shard)
             .setAgentId("a" + offset)
-            .setEncoding(TensorEncoding.SPARSE_UFLOAT8)
+            .setEncoding(TensorEncoding.UFLOAT8)
             .setValueCount(count)
             .setValues(values.flip())
             .build());

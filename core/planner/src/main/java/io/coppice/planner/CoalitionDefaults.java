@@ -144,6 +144,6 @@ final class CoalitionDefaults {
   }
 
   private static long bytes(RunDefinition run, ShardKind kind) {
-    return LogTensors.encoding(run.encoding(kind)).mostBytes(run.layout().size());
+    return LogTensors.encoding(run.encoding(kind)).bytes(run.layout().size());
   }
 }

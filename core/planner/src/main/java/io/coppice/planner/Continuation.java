@@ -18,7 +18,6 @@ import static io.coppice.run.settings.Settings.EVALUATION_MODE;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.KEEPERS;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
@@ -94,7 +93,6 @@ public final class Continuation {
               AGGREGATE_ENCODING,
               BITS,
               IMPORTANCE_ENCODING,
-              IMPORTANCE_SHARE,
               EVALUATION_MODE,
               PARTICIPANTS,
               UPDATE_WEIGHTS,

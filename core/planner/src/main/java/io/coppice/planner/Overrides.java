@@ -4,7 +4,6 @@ import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.DELTA_ENCODING;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
@@ -188,8 +187,7 @@ public final class Overrides {
   /** A copy with another policy, without the settings that only the old policy uses. */
   public Overrides withPolicy(String name) {
     MaskPolicy policy = MaskPolicy.named(name);
-    Set<Setting<?>> unused =
-        name.equals(PruneFl.NAME) ? Set.of() : Set.of(IMPORTANCE_ENCODING, IMPORTANCE_SHARE);
+    Set<Setting<?>> unused = name.equals(PruneFl.NAME) ? Set.of() : Set.of(IMPORTANCE_ENCODING);
     return only(setting -> !policy.ignores(setting) && !unused.contains(setting))
         .with(POLICY, name);
   }

@@ -2,7 +2,6 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.COST;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
@@ -22,7 +21,6 @@ import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -73,7 +71,7 @@ final class PruningDefaults {
   /** Settings such as {@code --density} need no {@code --pruning prunefl}. */
   private static boolean asksForPruneFl(Overrides given) {
     return !given.has(TARGET_COST)
-        && (given.has(IMPORTANCE_ENCODING, IMPORTANCE_SHARE, COST)
+        && (given.has(IMPORTANCE_ENCODING, COST)
             || given.enabled().anyMatch(setting -> setting.isIn("pruning")));
   }
 
@@ -172,8 +170,7 @@ final class PruningDefaults {
       return Optional.empty();
     }
     double importance =
-        Objects.requireNonNullElse(pruning.getImportanceShare(), 1.0)
-            * LogTensors.encoding(run.encoding(ShardKind.IMPORTANCE)).bytesPerValue()
+        LogTensors.encoding(run.encoding(ShardKind.IMPORTANCE)).bytesPerValue()
             / LogTensors.encoding(run.encoding(ShardKind.DELTA)).bytesPerValue();
     int rounds = run.definition().getRounds();
     double density = 1;

@@ -5,7 +5,6 @@ import static io.coppice.run.settings.Settings.COST;
 import static io.coppice.run.settings.Settings.EVALUATION_MODE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
 import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.MAX_WIDTH;
 import static io.coppice.run.settings.Settings.NETWORK;
@@ -77,8 +76,7 @@ final class TableDefaults {
   private static boolean suit(RunDraft draft) {
     Overrides given = draft.given();
     return !draft.hasDifferentialPrivacy()
-        && !given.has(
-            FILE, PARTICIPANTS, SERVER_OPTIMISER, IMPORTANCE_ENCODING, IMPORTANCE_SHARE, COST)
+        && !given.has(FILE, PARTICIPANTS, SERVER_OPTIMISER, IMPORTANCE_ENCODING, COST)
         && !draft.is(EVALUATION_MODE, EvaluationMode.FEDERATED)
         && given.get(ALGORITHM).stream().allMatch(RunDefinition.TABLE_ALGORITHM::equals)
         && given.get(NETWORK).stream().allMatch(Steering.NETWORK::equals)

@@ -198,7 +198,7 @@ class OverridesTest {
   void quantisesUnlessAnEncodingIsChosen() {
     RunDefinition usual = RunDefinition.of(run("rounds: 3"), 0);
     assertThat(usual.encoding(ShardKind.DELTA)).isEqualTo(TensorEncoding.INT8);
-    assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.BFLOAT16);
+    assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.UFLOAT8);
     assertThat(usual.aggregateEncoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.FLOAT32);
     assertThat(run("encoding: bfloat16").getEncoding().getBits()).isZero();
     assertThatThrownBy(() -> run("encoding: {delta: float32, bits: 4}"))
@@ -217,10 +217,9 @@ class OverridesTest {
     var all = run("encoding: float32").getEncoding();
     assertThat(all.getDelta()).isEqualTo(TensorEncoding.FLOAT32);
     assertThat(all.getAggregate()).isEqualTo(TensorEncoding.FLOAT32);
-    TrainingRun sparse = run("encoding: {importance: sparse-ufloat8, importance-share: 0.25}");
-    assertThat(sparse.getEncoding().getImportance()).isEqualTo(TensorEncoding.SPARSE_UFLOAT8);
-    assertThat(sparse.getEncoding().getDelta()).isEqualTo(TensorEncoding.BFLOAT16);
-    assertThat(sparse.getPruning().getImportanceShare()).isEqualTo(0.25);
+    var own = run("encoding: {importance: float32}").getEncoding();
+    assertThat(own.getImportance()).isEqualTo(TensorEncoding.FLOAT32);
+    assertThat(own.getDelta()).isEqualTo(TensorEncoding.BFLOAT16);
   }
 
   @Test
@@ -279,7 +278,7 @@ class OverridesTest {
           {pruning: {initial: false}}       | pruning.initial true, not none
           {pruning: {initial: {max-rounds: 3}}} | pruning.initial.max-rounds 200, not 3
           {cost: measured}                  | cost paper, not measured
-          {encoding: {importance: sparse-ufloat8, importance-share: 0.1}} | encoding.importance bfloat16, not sparse-ufloat8
+          {encoding: {importance: bfloat16}} | encoding.importance ufloat8, not bfloat16
           {encoding: {aggregate: float32}} | encoding.aggregate bfloat16, not float32
           """)
   void namesTheSettingThatDiffers(String text, String difference) {

@@ -24,7 +24,6 @@ public final class LogTensors {
       case FLOAT32 -> Encoding.FLOAT32;
       case BFLOAT16 -> Encoding.BFLOAT16;
       case UFLOAT8 -> Encoding.UFLOAT8;
-      case SPARSE_UFLOAT8 -> Encoding.SPARSE_UFLOAT8;
       case INT4 -> Encoding.INT4;
       case INT8 -> Encoding.INT8;
       case INT16 -> Encoding.INT16;

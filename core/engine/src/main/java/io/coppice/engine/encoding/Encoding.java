@@ -25,11 +25,6 @@ public enum Encoding {
    */
   UFLOAT8(Byte.SIZE),
 
-  /**
-   * The same for blocks with many zeros: the unit, a bitmap of the values that are not zero, and
-   * their codes ({@link SparseBlock}).
-   */
-  SPARSE_UFLOAT8(Byte.SIZE),
 
   /** Quantised: a value is off by at most 1/14 of the largest in its group ({@link Quantiser}). */
   INT4(4),
@@ -52,51 +47,30 @@ public enum Encoding {
     this.bits = bits;
   }
 
-  /**
-   * Bytes per value, without units and scales. In {@link #SPARSE_UFLOAT8} only for values that are
-   * not zero.
-   */
+  /** Bytes per value, without units and scales. */
   public double bytesPerValue() {
     return (double) bits / Byte.SIZE;
   }
 
-  /** The fewest bytes that a block of {@code count} values has. */
-  public long leastBytes(int count) {
+  /** The bytes of a block of {@code count} values. */
+  public long bytes(int count) {
     return switch (this) {
       case UFLOAT8 -> 1L + count;
-      case SPARSE_UFLOAT8 -> SparseBlock.leastBytes(count);
       case INT4, INT8 -> new Quantiser(bits).bytes(count);
       default -> (long) count * bits / Byte.SIZE;
     };
   }
 
-  /** The most bytes that a block of {@code count} values has. */
-  public long mostBytes(int count) {
-    return leastBytes(count) + (this == SPARSE_UFLOAT8 ? count : 0);
-  }
 
-  /** The most values that a block may have. */
-  public int maxValues() {
-    return this == SPARSE_UFLOAT8 ? SparseBlock.MAX_VALUES : Integer.MAX_VALUE;
-  }
 
-  /**
-   * Encodes {@code count} values from index {@code from} on.
-   *
-   * @throws IllegalArgumentException if they are more than a block may have
-   */
+  /** Encodes {@code count} values from index {@code from} on. */
   public ByteBuffer encode(float[] values, int from, int count) {
-    checkArgument(
-        count <= maxValues(), "%s takes at most %d values, not %d.", this, maxValues(), count);
     return write(values, from, count).order(ByteOrder.BIG_ENDIAN);
   }
 
-  /** Whether {@code count} values may have that many bytes. */
+  /** Whether {@code count} values have that many bytes. */
   public boolean fits(long bytes, int count) {
-    return count >= 0
-        && count <= maxValues()
-        && bytes >= leastBytes(count)
-        && bytes <= mostBytes(count);
+    return count >= 0 && bytes == bytes(count);
   }
 
   /**
@@ -106,10 +80,10 @@ public enum Encoding {
    * @return one sentence; empty if they are {@code count} values
    */
   public Optional<String> fault(ByteBuffer bytes, int count) {
-    return fits(bytes.remaining(), count)
-        ? defect(bytes.slice().order(ByteOrder.LITTLE_ENDIAN), count)
-        : Optional.of(
-            String.format("%d bytes are not %d values in %s.", bytes.remaining(), count, this));
+    if (!fits(bytes.remaining(), count)) {
+ return Optional.of(String.format("%d bytes are not %d values in %s.", bytes.remaining(), count, this));
+}
+return this == UFLOAT8 ? MiniFloats.defect(bytes.get(bytes.position())) : Optional.empty();
   }
 
   /**
@@ -126,20 +100,9 @@ public enum Encoding {
     read(bytes.slice().order(ByteOrder.LITTLE_ENDIAN), values, from, count);
   }
 
-  /** What is wrong with bytes of a possible length. */
-  private Optional<String> defect(ByteBuffer in, int count) {
-    return switch (this) {
-      case UFLOAT8 -> MiniFloats.defect(in.get(0));
-      case SPARSE_UFLOAT8 -> SparseBlock.defect(in, count);
-      default -> Optional.empty();
-    };
-  }
 
   private ByteBuffer write(float[] values, int from, int count) {
-    if (this == SPARSE_UFLOAT8) {
-      return SparseBlock.write(values, from, count);
-    }
-    ByteBuffer out = ByteBuffer.allocate((int) leastBytes(count)).order(ByteOrder.LITTLE_ENDIAN);
+    ByteBuffer out = ByteBuffer.allocate((int) bytes(count)).order(ByteOrder.LITTLE_ENDIAN);
     switch (this) {
       case BFLOAT16 -> {
         short[] halves = new short[count];
@@ -202,7 +165,6 @@ public enum Encoding {
           values[from + i] = decoded[in.get(1 + i) & 0xff];
         }
       }
-      case SPARSE_UFLOAT8 -> SparseBlock.read(in, values, from, count);
       case INT4, INT8 -> new Quantiser(bits).read(in, values, from, count);
       case INT16 -> {
         for (int i = 0; i < count; i++) {

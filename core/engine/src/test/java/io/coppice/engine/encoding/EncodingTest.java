@@ -86,7 +86,7 @@ class EncodingTest {
   void encodesAndDecodesParts(Encoding encoding) {
     ByteBuffer bytes = encoding.encode(new float[] {1, 2, 3, 4}, 1, 2);
     assertThat((long) bytes.remaining())
-        .isBetween(encoding.leastBytes(2), encoding.mostBytes(2))
+        .isEqualTo(encoding.bytes(2))
         .isGreaterThanOrEqualTo((long) (2 * encoding.bytesPerValue()));
     ByteBuffer padded = ByteBuffer.allocate(bytes.remaining() + 2);
     padded.position(1).put(bytes.duplicate()).flip().position(1);

@@ -72,42 +72,21 @@ class UnsignedEncodingTest {
 
   @Property
   void decodedValuesEncodeToTheSameBytes(@ForAll("values") float[] values) {
-    for (Encoding encoding : new Encoding[] {Encoding.UFLOAT8, Encoding.SPARSE_UFLOAT8}) {
-      ByteBuffer once = encoding.encode(values, 0, values.length);
-      float[] decoded = decode(encoding, once, values.length);
-      assertThat(encoding.encode(decoded, 0, decoded.length)).isEqualTo(once);
-    }
+    ByteBuffer once = Encoding.UFLOAT8.encode(values, 0, values.length);
+    float[] decoded = decode(Encoding.UFLOAT8, once, values.length);
+    assertThat(Encoding.UFLOAT8.encode(decoded, 0, decoded.length)).isEqualTo(once);
   }
 
-  @Property
-  void sparseFormHasOneBytePerNonZeroValue(@ForAll("values") float[] values) {
-    int count = values.length;
-    ByteBuffer sparse = Encoding.SPARSE_UFLOAT8.encode(values, 0, count);
-    float[] decoded = decode(Encoding.SPARSE_UFLOAT8, sparse, count);
-    assertThat(decoded)
-        .isEqualTo(decode(Encoding.UFLOAT8, Encoding.UFLOAT8.encode(values, 0, count), count));
-    int present = 0;
-    for (float value : decoded) {
-      present += value == 0 ? 0 : 1;
-    }
-    assertThat(sparse.remaining()).isEqualTo(1 + (count + 7) / 8 + present);
-    assertThat(Encoding.SPARSE_UFLOAT8.leastBytes(count)).isEqualTo(1 + (count + 7) / 8);
-    assertThat(Encoding.SPARSE_UFLOAT8.mostBytes(count)).isEqualTo(1 + (count + 7) / 8 + count);
-    assertThat(Encoding.UFLOAT8.leastBytes(count)).isEqualTo(1 + count);
-    assertThat(Encoding.UFLOAT8.mostBytes(count)).isEqualTo(1 + count);
-  }
-
-  /** Damages valid blocks, because random bytes are hardly ever a sparse block. */
   @Property
   void damagedBlocksNeverGiveNegativeValues(
       @ForAll("values") float[] values, @ForAll int at, @ForAll byte change, @ForAll byte length) {
-    for (Encoding encoding : new Encoding[] {Encoding.UFLOAT8, Encoding.SPARSE_UFLOAT8}) {
-      byte[] block = bytes(encoding.encode(values, 0, values.length));
-      block[Math.floorMod(at, block.length)] ^= change;
-      refusedOrNumbers(encoding, block, values.length);
-      refusedOrNumbers(
-          encoding, Arrays.copyOf(block, Math.max(0, block.length + length % 3)), values.length);
-    }
+    byte[] block = bytes(Encoding.UFLOAT8.encode(values, 0, values.length));
+    block[Math.floorMod(at, block.length)] ^= change;
+    refusedOrNumbers(Encoding.UFLOAT8, block, values.length);
+    refusedOrNumbers(
+        Encoding.UFLOAT8,
+        Arrays.copyOf(block, Math.max(0, block.length + length % 3)),
+        values.length);
   }
 
   private static void refusedOrNumbers(Encoding encoding, byte[] bytes, int count) {
@@ -133,9 +112,8 @@ class UnsignedEncodingTest {
     float[] values = {1, 0, 0.3f, 1000};
     assertThat(bytes(Encoding.UFLOAT8.encode(values, 0, 4)))
         .containsExactly(0x7e, 0xa8, 0x00, 0x9a, 0xf8);
-    ByteBuffer sparse = Encoding.SPARSE_UFLOAT8.encode(values, 0, 4);
-    assertThat(bytes(sparse)).containsExactly(0x7e, 0x0d, 0xa8, 0x9a, 0xf8);
-    assertThat(decode(Encoding.SPARSE_UFLOAT8, sparse, 4)).containsExactly(1, 0, 0.3125f, 1024);
+    assertThat(decode(Encoding.UFLOAT8, Encoding.UFLOAT8.encode(values, 0, 4), 4))
+        .containsExactly(1, 0, 0.3125f, 1024);
   }
 
   @Test
@@ -150,11 +128,9 @@ class UnsignedEncodingTest {
   @ParameterizedTest
   @ValueSource(floats = {-1, -Float.MIN_VALUE, Float.NaN, Float.POSITIVE_INFINITY})
   void valueWithoutACodeMakesTheBlockNan(float odd) {
-    for (Encoding encoding : new Encoding[] {Encoding.UFLOAT8, Encoding.SPARSE_UFLOAT8}) {
-      ByteBuffer bytes = encoding.encode(new float[] {3, odd, 5}, 0, 3);
-      assertThat(decode(encoding, bytes, 3)).containsOnly(Float.NaN);
-      assertThat(bytes.remaining()).isEqualTo((int) encoding.leastBytes(3));
-    }
+    ByteBuffer bytes = Encoding.UFLOAT8.encode(new float[] {3, odd, 5}, 0, 3);
+    assertThat(decode(Encoding.UFLOAT8, bytes, 3)).containsOnly(Float.NaN);
+    assertThat(bytes.remaining()).isEqualTo((int) Encoding.UFLOAT8.bytes(3));
   }
 
   @Test
@@ -162,29 +138,6 @@ class UnsignedEncodingTest {
     assertThat(fault(Encoding.UFLOAT8, 2, 244, 0, 0))
         .isEqualTo("A block of 8-bit floats must start with 0 to 243 or 255, not 244.");
     assertThat(fault(Encoding.UFLOAT8, 2, 0, 0)).isEqualTo("2 bytes are not 2 values in UFLOAT8.");
-    assertThat(fault(Encoding.SPARSE_UFLOAT8, 9, 0, 1))
-        .isEqualTo("2 bytes are not 9 values in SPARSE_UFLOAT8.");
-    assertThat(fault(Encoding.SPARSE_UFLOAT8, 3, 250, 1, 7))
-        .isEqualTo("A block of 8-bit floats must start with 0 to 243 or 255, not 250.");
-    assertThat(fault(Encoding.SPARSE_UFLOAT8, 3, 9, 8, 7))
-        .isEqualTo("The bitmap has bits beyond its 3 values.");
-    assertThat(fault(Encoding.SPARSE_UFLOAT8, 3, 9, 5, 7))
-        .isEqualTo("The bitmap says that 2 values are not zero, but 1 follow.");
-    assertThat(fault(Encoding.SPARSE_UFLOAT8, 3, 9, 5, 7, 7, 7))
-        .isEqualTo("The bitmap says that 2 values are not zero, but 3 follow.");
-    assertThat(fault(Encoding.SPARSE_UFLOAT8, 3, 9, 5, 7, 0))
-        .isEqualTo("The code of a value is zero, but the bitmap says that it is not.");
-    assertThat(Encoding.SPARSE_UFLOAT8.fault(buffer(9, 5, 7, 8), 3)).isEmpty();
-  }
-
-  /** A record of a few bytes cannot make its reader allocate a million times as many values. */
-  @Test
-  void sparseBlocksHaveAMaximumSize() {
-    int most = Encoding.SPARSE_UFLOAT8.maxValues();
-    assertThat(Encoding.SPARSE_UFLOAT8.fits(1 + (most + 7L) / 8, most)).isTrue();
-    assertThat(Encoding.SPARSE_UFLOAT8.fits(1 + (most + 8L) / 8, most + 1)).isFalse();
-    assertThatThrownBy(() -> Encoding.SPARSE_UFLOAT8.encode(new float[most + 1], 0, most + 1))
-        .hasMessage("SPARSE_UFLOAT8 takes at most 1048576 values, not 1048577.");
   }
 
   @ParameterizedTest

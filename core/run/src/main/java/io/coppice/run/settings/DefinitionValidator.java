@@ -168,7 +168,6 @@ public final class DefinitionValidator {
 
   private void encodings() {
     TensorEncoding delta = run.getEncoding().getDelta();
-    TensorEncoding importance = run.getEncoding().getImportance();
     if (RunDefinition.hasExactSums(run)) {
       expect(
           delta == TensorEncoding.INT64,
@@ -302,7 +301,6 @@ public final class DefinitionValidator {
 
   private void uploads() {
     DecisionSchedule decisions = run.getPruning().getDecisions();
-    TensorEncoding importance = run.getEncoding().getImportance();
     boolean gathers = decisions != null && decisions.getUpload() != NOTHING;
     if (decisions != null) {
       expect(
@@ -324,14 +322,6 @@ public final class DefinitionValidator {
         gathers
             ? " where pruning.policy " + run.getPruning().getPolicy() + " gathers gradients"
             : "");
-    int largestShard = LogTensors.encoding(importance).maxValues();
-    expect(
-        run.getShardValues() <= largestShard,
-        Settings.SHARD_VALUES,
-        "shard-values is %d; it must be at most %d with encoding.importance %s.",
-        run.getShardValues(),
-        largestShard,
-        SettingType.word(importance));
   }
 
   private void network() {

@@ -21,7 +21,6 @@ import java.util.stream.Collectors;
  */
 record PrivacyRules(TrainingRun run, Problems problems) {
 
-
   void check() {
     Privacy privacy = run.getPrivacy();
     if (privacy == null) {
@@ -55,10 +54,6 @@ record PrivacyRules(TrainingRun run, Problems problems) {
         Settings.COST,
         "Measured costs reveal something about each agent's device; use another cost in a private"
             + " run.");
-    problems.expect(
-        run.getPruning().getImportanceShare() == null,
-        Settings.IMPORTANCE_SHARE,
-        "In a private run agents send all importance; leave encoding.importance-share out.");
     problems.expect(
         run.getTraining().getWeights() == UpdateWeights.EQUAL,
         Settings.UPDATE_WEIGHTS,

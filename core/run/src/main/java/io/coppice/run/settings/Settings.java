@@ -660,27 +660,11 @@ public final class Settings {
                       TensorEncoding.FLOAT32,
                       TensorEncoding.BFLOAT16,
                       TensorEncoding.UFLOAT8,
-                      TensorEncoding.SPARSE_UFLOAT8,
                       TensorEncoding.INT32,
                       TensorEncoding.INT64),
-                  "encoding.delta; int64 in a private run",
-                  "Encoding of importance from agents")
-              .otherwise(
-                  run ->
-                      run.getPrivacy() == null && RunDefinition.isSteered(run)
-                          ? TensorEncoding.FLOAT32
-                          : run.getPrivacy() == null
-                              ? run.getEncoding().getDelta()
-                              : TensorEncoding.INT64));
+                  "ufloat8 for prunefl with 8 bits, else encoding.delta; int64 in a private run",
+ "Encoding of importance from agents").otherwise(Settings::importanceEncoding));
 
-  public static final Setting<Double> IMPORTANCE_SHARE =
-      add(
-          Setting.optional(
-                  "encoding.importance-share",
-                  FRACTION,
-                  "all",
-                  "Share of the importance that agents send, the largest first; for sparse-ufloat8")
-              .in("pruning.importanceShare"));
 
   public static final Setting<Boolean> CLIP =
       add(
@@ -792,6 +776,18 @@ public final class Settings {
             ? Math.pow(share, 1.0 / run.getRounds())
             : 1;
     return Math.round(decay * 1e6) / 1e6;
+  }
+
+  private static TensorEncoding importanceEncoding(TrainingRun run) {
+    if (run.getPrivacy() != null) {
+      return TensorEncoding.INT64;
+    }
+    if (RunDefinition.isSteered(run)) {
+      return TensorEncoding.FLOAT32;
+    }
+    return run.getEncoding().getBits() == 8 && run.getPruning().getPolicy().equals("prunefl")
+        ? TensorEncoding.UFLOAT8
+        : run.getEncoding().getDelta();
   }
 
   /** All agents wait for the one that prunes, and the steps of a large network take long. */

@@ -142,7 +142,7 @@ public record PruningSavings(List<Row> rows, String note) {
   }
 
   private static long bytes(TensorEncoding encoding, int values) {
-    return LogTensors.encoding(encoding).mostBytes(values);
+    return LogTensors.encoding(encoding).bytes(values);
   }
 
   private static List<Row> size(TrainedModel model) {

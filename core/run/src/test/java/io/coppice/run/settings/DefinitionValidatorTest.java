@@ -106,15 +106,7 @@ class DefinitionValidatorTest {
   @Test
   void negativeValuesNeedASignedEncoding() {
     refuses("encoding.delta", run -> run.getEncoding().setDelta(TensorEncoding.UFLOAT8));
-    refuses(
-        "encoding.aggregate", run -> run.getEncoding().setAggregate(TensorEncoding.SPARSE_UFLOAT8));
-    refuses("encoding.importance-share", run -> run.getPruning().setImportanceShare(Double.NaN));
-    refuses(
-        "shard-values",
-        run -> {
-          run.getEncoding().setImportance(TensorEncoding.SPARSE_UFLOAT8);
-          run.setShardValues(2_000_000);
-        });
+    refuses("encoding.aggregate", run -> run.getEncoding().setAggregate(TensorEncoding.UFLOAT8));
   }
 
   private static void refusesInPrivate(Consumer<TrainingRun.Builder> bend, String sentence) {

@@ -5,7 +5,6 @@ import static io.coppice.common.Preconditions.checkArgument;
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.pruning.LargestImportance;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -117,10 +116,6 @@ final class TrainerWork {
       return Optional.empty();
     }
     importance = null;
-    Double share = run.definition().getPruning().getImportanceShare();
-    if (share != null) {
-      LargestImportance.keep(model.mask(), sum, share);
-    }
     return Optional.of(sum);
   }
 

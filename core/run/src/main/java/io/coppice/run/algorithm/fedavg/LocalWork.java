@@ -4,9 +4,7 @@ import io.coppice.common.Figures;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Network;
-import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.pruning.LargestImportance;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
@@ -16,7 +14,6 @@ import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LocalTraining;
-import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.UpdateWeights;
 import java.security.SecureRandom;
 import java.util.Arrays;
@@ -44,7 +41,6 @@ final class LocalWork implements ClientWork {
    * accumulated.
    */
   private final float[] accumulated;
-
 
   private List<Network.LayerChoice> choices = List.of();
 
@@ -119,7 +115,7 @@ final class LocalWork implements ClientWork {
               seconds,
               new Values.Mean(
                   update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
-              upload ? Optional.of(uploaded(importance, model)) : Optional.empty(),
+              upload ? Optional.of(uploaded(importance)) : Optional.empty(),
               Optional.empty());
         });
   }
@@ -143,23 +139,16 @@ final class LocalWork implements ClientWork {
   }
 
   /** The importance that the run asks for. Accumulated importance restarts from zero. */
-  private float[] uploaded(float[] gathered, RunModel model) {
+  private float[] uploaded(float[] gathered) {
     float[] importance = gathered.clone();
     if (gathered == accumulated) {
       Arrays.fill(accumulated, 0f);
     }
-    Double share = run.definition().getPruning().getImportanceShare();
-    if (share != null) {
-      LargestImportance.keep(model.mask(), importance, share);
-    }
     return importance;
   }
-
-
 
   @Override
   public List<Network.LayerChoice> choices() {
     return choices;
   }
-
 }
