@@ -27,7 +27,7 @@ import org.apache.avro.specific.SpecificRecord;
  *
  *  A new field needs a default. A field with its default value is left out, so older records keep
  *  their digests. Any other value comes after the number -1, which is never a length, and the
- *  field's name. The sets below name fields that are older than this rule.
+ *  field's name.
  */
 public final class ContentDigest {
 
@@ -38,62 +38,10 @@ public final class ContentDigest {
       Set.of(
           "AggregateShard.digest",
           "CheckpointShard.digest",
+          "MaskPublished.digest",
+          "RoundClosed.digest",
           "RunFinished.digest",
           "UpdateSubmitted.signature");
-
-  /** Records whose fields are not covered in the order of their schema. */
-  private static final Map<String, List<String>> ORDER =
-      Map.of(
-          "RoundClosed",
-          List.of(
-              "round",
-              "maskVersion",
-              "importance",
-              "reason",
-              "deltaShards",
-              "importanceShards",
-              "encoding",
-              "closedAt",
-              "previousDigest",
-              "contributors",
-              "eventsDigest",
-              "maskDigest",
-              "aggregatesDigest",
-              "unblindings",
-              "unit",
-              "voided",
-              "deltasDigest",
-              "factors",
-              "dropped"),
-          "MaskPublished",
-          List.of(
-              "runId",
-              "version",
-              "effectiveRound",
-              "origin",
-              "layers",
-              "activeParameters",
-              "density",
-              "decision",
-              "cost",
-              "figures",
-              "probeDensity"));
-
-  /** Fields with a default that are covered anyway. */
-  private static final Set<String> ALWAYS =
-      Set.of(
-          "LocalTraining.learningRateDecay",
-          "PruningPolicy.importance",
-          "TrainingRun.shardValues",
-          "TrainingRun.checkpointEvery",
-          "RunFinished.previousDigest",
-          "RunFinished.eventsDigest",
-          "RunFinished.aggregatesDigest",
-          "UpdateSubmitted.proposedMask");
-
-  /** Fields that follow a 1, or are replaced by a 0 if null. */
-  private static final Set<String> FLAGGED =
-      Set.of("CostCoefficients.fleetQuantile", "MaskPublished.decision");
 
   private record CoveredField(int position, BiConsumer<ContentDigest, Object> writer) {}
 
@@ -167,33 +115,20 @@ public final class ContentDigest {
   }
 
   private static List<CoveredField> coveredFields(Schema schema) {
-    List<String> order = ORDER.get(schema.getName());
-    return (order == null ? schema.getFields().stream() : order.stream().map(schema::getField))
+    return schema.getFields().stream()
         .filter(field -> !NEVER.contains(schema.getName() + "." + field.name()))
-        .map(field -> new CoveredField(field.pos(), writer(schema, field)))
+        .map(field -> new CoveredField(field.pos(), writer(field)))
         .toList();
   }
 
-  private static BiConsumer<ContentDigest, Object> writer(Schema schema, Schema.Field field) {
-    String name = schema.getName() + "." + field.name();
-    if (!field.hasDefaultValue() || ALWAYS.contains(name)) {
+  private static BiConsumer<ContentDigest, Object> writer(Schema.Field field) {
+    if (!field.hasDefaultValue()) {
       return ContentDigest::value;
-    }
-    if (FLAGGED.contains(name)) {
-      return (digest, value) -> {
-        digest.integer(value == null ? 0 : 1);
-        if (value != null) {
-          digest.value(value);
-        }
-      };
     }
     Object unset = SpecificData.get().getDefaultValue(field);
     return (digest, value) -> {
       if (!Objects.equals(value, unset)) {
-        if (!name.equals("MaskPublished.cost")) {
-          digest.integer(-1).value(field.name());
-        }
-        digest.value(value);
+        digest.integer(-1).value(field.name()).value(value);
       }
     };
   }
