@@ -45,7 +45,6 @@ public final class Ledgers {
   private final Map<ByteBuffer, Definition> definitions = new HashMap<>();
   private final Map<String, RunState> runs = new TreeMap<>();
   private final Set<String> unreadable = new TreeSet<>();
-  private boolean isNumbered;
   private long latest;
 
   public Ledgers(LogSerdes serdes, Listener listener) {
@@ -58,7 +57,6 @@ public final class Ledgers {
     // The end comes first, so that the definitions of all these entries are found.
     long end = history.offsets(Topic.ROUNDS, partition).stable();
     if (end > 0) {
-      isNumbered = false;
       history.readSince(Topic.RUNS, partition, 0).forEach(this::define);
       history.read(Topic.ROUNDS, partition, 0, end).forEach(this::take);
       definitions.clear();
@@ -93,10 +91,8 @@ public final class Ledgers {
 
   private void take(RawRecord record) {
     String runId = key(record);
-    boolean hasNumber = record.sequence().isPresent();
-    isNumbered |= hasNumber;
     // A coordinator always sets the sequence header, so somebody else wrote this entry.
-    if ((isNumbered && !hasNumber) || unreadable.contains(runId)) {
+    if (record.sequence().isEmpty() || unreadable.contains(runId)) {
       return;
     }
     try {
@@ -112,11 +108,9 @@ public final class Ledgers {
     } catch (RegistryException e) {
       throw e;
     } catch (UnusableRecordException | RuntimeException e) {
-      if (hasNumber) {
-        log.error("Run {} cannot continue: {}: {}", runId, record.position(), e.getMessage());
-        runs.remove(runId);
-        unreadable.add(runId);
-      }
+      log.error("Run {} cannot continue: {}: {}", runId, record.position(), e.getMessage());
+      runs.remove(runId);
+      unreadable.add(runId);
     }
   }
 
