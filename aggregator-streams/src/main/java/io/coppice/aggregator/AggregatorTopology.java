@@ -11,7 +11,6 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
-import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.Optional;
@@ -62,11 +61,8 @@ public final class AggregatorTopology {
             "shard-inputs")
         .addStateStore(store(ShardAggregator.STORE), "shard-aggregator");
     Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
-    for (ShardKind kind : ShardKind.values()) {
-      Topic topic = kind == ShardKind.DELTA ? Topic.AGGREGATES : Topic.IMPORTANCE;
-      shards.add(ShardAggregator.sink(kind, true), topic, serdes.aggregates, byShard(true));
-      shards.add(ShardAggregator.sink(kind, false), topic, serdes.aggregates, byShard(false));
-    }
+    shards.add(ShardAggregator.AGGREGATES, Topic.AGGREGATES, serdes.aggregates, byShard());
+    shards.add(ShardAggregator.IMPORTANCE, Topic.IMPORTANCE, serdes.aggregates, byShard());
     shards.add(ShardAggregator.CHECKS, Topic.CHECKS, serdes.checks, null);
     shards.add(ShardAggregator.DIGESTS, Topic.DIGESTS, serdes.digests, null);
     shards.add(ShardAggregator.WAKE_UPS, Topic.CLOSES, serdes.closes, toOwnPartition());
@@ -108,12 +104,10 @@ public final class AggregatorTopology {
     }
   }
 
-  private static StreamPartitioner<byte[], AggregateShard> byShard(boolean isSpread) {
+  private static StreamPartitioner<byte[], AggregateShard> byShard() {
     return (topic, key, aggregate, partitions) ->
         Optional.of(
-            Set.of(
-                LogKeys.shardPartition(
-                    aggregate.getRunId(), isSpread, aggregate.getShard(), partitions)));
+            Set.of(LogKeys.shardPartition(aggregate.getRunId(), aggregate.getShard(), partitions)));
   }
 
   /** Sends a wake-up record back to its task. */

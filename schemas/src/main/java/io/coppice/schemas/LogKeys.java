@@ -65,14 +65,10 @@ public final class LogKeys {
     return runId + "/" + shard;
   }
 
-  /**
-   * Partition of a topic by shard. Consecutive shards are in consecutive partitions.
-   *
-   * @param isSpread {@link TrainingRun#getSpread}
-   */
-  public static int shardPartition(String runId, boolean isSpread, int shard, int partitions) {
+  /** Partition of a topic by shard. Consecutive shards are in consecutive partitions. */
+  public static int shardPartition(String runId, int shard, int partitions) {
     // Streams deals tasks out in turn, so the next partition usually avoids the run's coordinator.
-    long first = isSpread ? runPartition(runId, partitions) + 1 : 0;
+    long first = runPartition(runId, partitions) + 1;
     return Math.floorMod(first + shard, partitions);
   }
 

@@ -31,11 +31,6 @@ public final class InputRecords {
           Topic.DIGESTS,
           Topic.TICKS);
 
-  /**
-   * Marks a spread run's records in {@code closes}, because shard aggregators read no definitions.
-   */
-  public static final String SPREAD_HEADER = "spread";
-
   /** Space in a record for its key, and for the fields around a payload. */
   public static final int ENVELOPE_BYTES = 16 << 10;
 

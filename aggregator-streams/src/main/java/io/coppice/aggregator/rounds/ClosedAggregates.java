@@ -60,8 +60,7 @@ record ClosedAggregates(
           report.getRound());
     }
     int partition = report.getPartition();
-    PartitionShards own =
-        PartitionShards.in(run.getRunId(), run.getSpread(), partition, partitions);
+    PartitionShards own = PartitionShards.in(run.getRunId(), partition, partitions);
     if (partition < 0 || partition >= partitions || own.first() >= partitionsInvolved()) {
       return Fault.fault(
           RejectReason.MALFORMED, "Partition %d has no shards of round %d.", partition, round);

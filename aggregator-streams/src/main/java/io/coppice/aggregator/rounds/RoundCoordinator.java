@@ -432,11 +432,7 @@ public final class RoundCoordinator extends TaskProcessor {
     LedgerEvent event = LedgerEvent.of(entry);
     // When a run finishes, the sums of an abandoned round can go.
     if (event instanceof LedgerEvent.Closed || event instanceof LedgerEvent.Finished) {
-      Record<byte[], SpecificRecord> close = record(entry.getRunId(), entry, at);
-      if (state.run().definition().getSpread()) {
-        close.headers().add(InputRecords.SPREAD_HEADER, new byte[0]);
-      }
-      send(CLOSES, close);
+      send(CLOSES, record(entry.getRunId(), entry, at));
     }
     boolean concernsOneAgent =
         event instanceof LedgerEvent.Joined || event instanceof LedgerEvent.Rejected;

@@ -80,6 +80,9 @@ public final class ShardAggregator extends TaskProcessor {
   public static final String STORE = ReferenceStore.NAME;
 
   /** The names of the topology's sinks. */
+  public static final String AGGREGATES = "aggregates";
+
+  public static final String IMPORTANCE = "importance";
   public static final String CHECKS = "checks";
 
   public static final String WAKE_UPS = "shard-wake-ups";
@@ -115,10 +118,7 @@ public final class ShardAggregator extends TaskProcessor {
   private ShardMeters meters;
   private final ShardValues values = new ShardValues();
 
-  /**
-   * @param isOwn whether it has the sequence header, which only the aggregator sets
-   */
-  private record WrittenAggregate(RoundId round, ShardId shard, ByteBuffer digest, boolean isOwn) {}
+  private record WrittenAggregate(RoundId round, ShardId shard, ByteBuffer digest) {}
 
   /**
    * @param room maximum number of values in a task's sums; further rounds are summed when they
@@ -134,14 +134,6 @@ public final class ShardAggregator extends TaskProcessor {
         List.of(Topic.AGGREGATES, Topic.IMPORTANCE));
     this.partitions = setup.sizing().shardPartitions();
     this.room = room;
-  }
-
-  /**
-   * The name of the sink for aggregates. Each placement has its own, because a partitioner sees
-   * only the record.
-   */
-  public static String sink(ShardKind kind, boolean isSpread) {
-    return (isSpread ? "spread-" : "") + (kind == ShardKind.DELTA ? "aggregates" : "importance");
   }
 
   @Override
@@ -330,10 +322,8 @@ public final class ShardAggregator extends TaskProcessor {
       }
       throw unusable(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound());
     }
-    boolean isSpread = message.header(InputRecords.SPREAD_HEADER).isPresent();
     try (RunContext _ = RunContext.of(entry.getRunId(), closed.getRound())) {
-      close(
-          new RoundId(entry.getRunId(), closed.getRound()), closed, isSpread, message.timestamp());
+      close(new RoundId(entry.getRunId(), closed.getRound()), closed, message.timestamp());
     }
   }
 
@@ -361,9 +351,8 @@ public final class ShardAggregator extends TaskProcessor {
     return openRounds.keySet().stream().filter(id -> id.runId().equals(runId)).toList();
   }
 
-  private void close(RoundId id, RoundClosed closed, boolean isSpread, long at)
-      throws UnusableRecordException {
-    PartitionShards own = PartitionShards.in(id.runId(), isSpread, partition, partitions);
+  private void close(RoundId id, RoundClosed closed, long at) throws UnusableRecordException {
+    PartitionShards own = PartitionShards.in(id.runId(), partition, partitions);
     NavigableMap<ShardId, List<Summand>> summands;
     try {
       summands = summands(id, closed, own);
@@ -385,7 +374,7 @@ public final class ShardAggregator extends TaskProcessor {
         (shard, parts) -> {
           AggregateShard aggregate =
               aggregate(id, closed, shard, parts, sums.get(shard), totalWeight);
-          ByteBuffer digest = write(id, shard, aggregate, isSpread, at);
+          ByteBuffer digest = write(id, shard, aggregate, at);
           digests.add(new AggregateDigest(shard.kind(), shard.shard(), digest));
         });
     if (!digests.isEmpty()) {
@@ -405,18 +394,17 @@ public final class ShardAggregator extends TaskProcessor {
   }
 
   /** Writes an aggregate, unless the log already has it. Returns the digest of the log's. */
-  private ByteBuffer write(
-      RoundId id, ShardId shard, AggregateShard aggregate, boolean isSpread, long at) {
+  private ByteBuffer write(RoundId id, ShardId shard, AggregateShard aggregate, long at) {
     for (WrittenAggregate old : written) {
-      if (old.round.equals(id)
-          && old.shard.equals(shard)
-          && (old.isOwn || old.digest.equals(aggregate.getDigest()))) {
+      if (old.round.equals(id) && old.shard.equals(shard)) {
         return old.digest;
       }
     }
     byte[] key = LogKeys.shard(id.runId(), shard.kind(), shard.shard()).getBytes(UTF_8);
     meters.written(id.runId(), aggregate.getValues().remaining());
-    sendEvidence(sink(shard.kind(), isSpread), new Record<>(key, aggregate, at));
+    sendEvidence(
+        shard.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE,
+        new Record<>(key, aggregate, at));
     return aggregate.getDigest();
   }
 
@@ -622,6 +610,7 @@ public final class ShardAggregator extends TaskProcessor {
   private void findWritten(Topic topic, long since) {
     history
         .readSince(topic, partition, Math.max(0, since - RunDefinition.CLOCK_SLACK_MILLIS))
+        .filter(record -> record.sequence().isPresent()) // others are not the aggregator's
         .forEach(
             record -> {
               try {
@@ -630,8 +619,7 @@ public final class ShardAggregator extends TaskProcessor {
                     new WrittenAggregate(
                         new RoundId(found.getRunId(), found.getRound()),
                         new ShardId(found.getKind(), found.getShard()),
-                        found.getDigest(),
-                        record.sequence().isPresent()));
+                        found.getDigest()));
               } catch (UnusableRecordException _) {
                 // No task wrote it.
               }
@@ -641,7 +629,7 @@ public final class ShardAggregator extends TaskProcessor {
   private void closeAgain(RunDefinition run, LastClose last) {
     RoundId id = new RoundId(run.id(), last.closed.getRound());
     try {
-      close(id, last.closed, run.definition().getSpread(), last.at);
+      close(id, last.closed, last.at);
     } catch (UnusableRecordException _) {
       // The health check shows it, and the other runs continue.
     }

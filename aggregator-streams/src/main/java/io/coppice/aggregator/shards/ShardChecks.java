@@ -123,9 +123,7 @@ public final class ShardChecks {
           shard.getShard(),
           count);
     }
-    if (partition != LogKeys.shardPartition(shard.getRunId(), true, shard.getShard(), partitions)
-        && partition
-            != LogKeys.shardPartition(shard.getRunId(), false, shard.getShard(), partitions)) {
+    if (partition != LogKeys.shardPartition(shard.getRunId(), shard.getShard(), partitions)) {
       return fault(
           RejectReason.MALFORMED,
           "Shard %d does not belong in partition %d.",

@@ -133,17 +133,16 @@ class ShardAggregatorTest {
   }
 
   @Test
-  void takesTheShardsOfASpreadRun() {
+  void takesOtherShardsOfAnotherRun() {
     String run =
         IntStream.range(0, 100)
             .mapToObj(i -> "run-" + i)
-            .filter(id -> LogKeys.shardPartition(id, true, 2, PARTITIONS) == PARTITION)
+            .filter(id -> LogKeys.shardPartition(id, 2, PARTITIONS) == PARTITION)
             .findFirst()
             .orElseThrow();
     TestUpdate update = new TestUpdate(run, "a", keys, 0, 0, 20, values(1), NONE);
     update.shards.stream()
-        .filter(
-            shard -> LogKeys.shardPartition(run, true, shard.getShard(), PARTITIONS) == PARTITION)
+        .filter(shard -> LogKeys.shardPartition(run, shard.getShard(), PARTITIONS) == PARTITION)
         .forEach(this::send);
 
     assertThat(task.forwarded(UpdateChecked.class).getFirst().getShards())

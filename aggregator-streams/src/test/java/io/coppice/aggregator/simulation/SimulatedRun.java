@@ -120,7 +120,7 @@ final class SimulatedRun {
   /** An open or private run, with or without pruning, sampling, clipping and large rounds. */
   static TrainingRun definition(String id, Random random) {
     TrainingRun.Builder run = TrainingRun.newBuilder(AggregatorDriver.run(id));
-    run.setRounds(2 + random.nextInt(3)).setSpread(random.nextBoolean());
+    run.setRounds(2 + random.nextInt(3));
     if (random.nextBoolean()) {
       run.getPruning().setPolicy("prunefl");
     }

@@ -89,9 +89,7 @@ final class PartitionVerifier implements AutoCloseable {
     this.source = source;
     this.run = run;
     this.partition = partition;
-    this.own =
-        PartitionShards.in(
-            run.id(), run.definition().getSpread(), partition, source.partitions(Topic.UPDATES));
+    this.own = PartitionShards.in(run.id(), partition, source.partitions(Topic.UPDATES));
     this.aggregatesFrom = aggregatesFrom;
     this.fromStart = aggregatesFrom.isEmpty();
   }

@@ -78,6 +78,11 @@ record DefinitionBuilder(RunDraft draft) {
     return TrainingRun.newBuilder(run).build();
   }
 
+  /** The definition with all settings, unchecked. */
+  TrainingRun unchecked() {
+    return fill(Settings.ALL);
+  }
+
   /** An unchecked definition with the settings that precede one in {@link Settings#ALL}. */
   TrainingRun before(Setting<?> end) {
     return fill(Settings.ALL.subList(0, Settings.ALL.indexOf(end)));
@@ -94,7 +99,7 @@ record DefinitionBuilder(RunDraft draft) {
     run.setPruning(new PruningPolicy());
     run.setEvaluation(new Evaluation());
     run.setEncoding(new Encodings());
-    // Columns that were written by hand, or by an earlier version, have no ramps.
+    // Columns that were written by hand have no ramps.
     boolean wantsRamps =
         draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.isSteered());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));

@@ -13,7 +13,6 @@ import static io.coppice.run.settings.Settings.PARTNER_QUORUM;
 import static io.coppice.run.settings.Settings.PRIVACY;
 import static io.coppice.run.settings.Settings.SEED;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
-import static io.coppice.run.settings.Settings.SPREAD;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
@@ -51,8 +50,7 @@ final class RunDraft {
           EPSILON,
           PARTNER_QUORUM,
           PARTNER_PATIENCE,
-          SHARD_VALUES,
-          SPREAD);
+          SHARD_VALUES);
 
   private final Facts facts;
   private final Map<Setting<?>, Choice<?>> chosen = new HashMap<>();
@@ -199,7 +197,6 @@ final class RunDraft {
         .filter(choice -> SHARED_WITH_STATISTICS.contains(choice.setting()))
         .forEach(first::choose);
     first.choose(ALGORITHM, algorithm, "the preprocessing needs statistics");
-    facts.previous().ifPresent(series -> first.inherit(SPREAD, series.latest().definition()));
     first.propose(question);
     statistics = Optional.of(first);
     return first;

@@ -12,7 +12,6 @@ import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.Steering;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.TrainingRun;
@@ -21,8 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.function.Predicate;
 
 /** Writes settings for people: an example file, the table in the docs, and descriptions of runs. */
 public final class SettingsText {
@@ -147,27 +144,15 @@ public final class SettingsText {
   /**
    * The first setting that differs, such as {@code rounds 2, not 3}; empty if both define the same
    * run.
-   *
-   * @param isGiven whether the user has set a setting of the wanted run. Otherwise a default that
-   *     is newer than the stored run is no difference, so that the same command still finds it
-   *     after an upgrade
    */
-  public static Optional<String> difference(
-      TrainingRun stored, TrainingRun wanted, Predicate<Setting<?>> isGiven) {
+  public static Optional<String> difference(TrainingRun stored, TrainingRun wanted) {
     boolean isSameData =
         RunDefinition.of(stored, 0).dataSpec().equals(RunDefinition.of(wanted, 0).dataSpec());
     return Settings.ALL.stream()
-        .filter(setting -> !mayPredate(stored, setting) || isGiven.test(setting))
         .filter(setting -> !isSameData || !setting.isIn("data"))
         .filter(setting -> !isSame(setting.value(stored), setting.value(wanted)))
         .map(setting -> difference(setting, text(setting, stored), text(setting, wanted)))
         .findFirst();
-  }
-
-  private static boolean mayPredate(TrainingRun run, Setting<?> setting) {
-    return setting.equals(Settings.LONG_SUMS)
-        ? run.getTraining().getLongSums() == LongSums.TAKE
-        : !run.getSpread() && Set.of(Settings.SPREAD, Settings.SHARD_VALUES).contains(setting);
   }
 
   private static String difference(Setting<?> setting, String one, String other) {

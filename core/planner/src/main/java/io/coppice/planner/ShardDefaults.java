@@ -3,7 +3,6 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Settings;
 
 /** Cuts a small network into several shards, so that several aggregators share its sums. */
 final class ShardDefaults {
@@ -28,7 +27,7 @@ final class ShardDefaults {
     if (draft.facts().purpose() != Purpose.OPERATOR || draft.content(SHARD_VALUES).isPresent()) {
       return;
     }
-    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).before(Settings.SPREAD), 0);
+    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).unchecked(), 0);
     // A small coalition has one aggregator, in its host, and its thin links count more.
     boolean isCluster =
         draft.facts().members().isEmpty()

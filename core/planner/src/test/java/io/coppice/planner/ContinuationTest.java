@@ -96,8 +96,7 @@ class ContinuationTest {
                 TrainingRun.newBuilder(run.definition())
                     .setSeed(0)
                     .setModel(first.getModel())
-                    .build(),
-                _ -> false))
+                    .build()))
         .isEmpty();
   }
 

@@ -45,7 +45,7 @@ class OverridesPropertyTest {
     policy.check(run);
     assertThat(run.getPruning().getDecisions()).isEqualTo(policy.schedule(run));
     assertThat(definition.samplesPerRound()).isPositive();
-    assertThat(SettingsText.difference(run, run(file), _ -> false)).isEmpty();
+    assertThat(SettingsText.difference(run, run(file))).isEmpty();
   }
 
   private static <T> String rewritten(SettingType<T> type, String text) {

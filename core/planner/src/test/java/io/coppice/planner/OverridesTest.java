@@ -66,7 +66,7 @@ class OverridesTest {
     assertThat(run.getParticipation().getQuorum()).isEqualTo(5);
     assertThat(run.getInitialPruning().getSamples()).isEqualTo(2000);
     assertThat(run.getInitialPruning().getStartAccuracy()).isEqualTo(0.15);
-    assertThat(SettingsText.difference(run, run("{}"), _ -> false)).isEmpty();
+    assertThat(SettingsText.difference(run, run("{}"))).isEmpty();
   }
 
   @Test
@@ -78,8 +78,7 @@ class OverridesTest {
         example.replaceAll("(?m)^# (seed|rounds|training\\S*|evaluation.every): ", "$1: ");
     assertThat(given).contains("\nrounds: 150");
     // Given rounds turn early stopping off.
-    assertThat(SettingsText.difference(run(given), run("evaluation: {patience: 0}"), _ -> false))
-        .isEmpty();
+    assertThat(SettingsText.difference(run(given), run("evaluation: {patience: 0}"))).isEmpty();
   }
 
   @Test
@@ -283,7 +282,7 @@ class OverridesTest {
           {encoding: {aggregate: float32}} | encoding.aggregate bfloat16, not float32
           """)
   void namesTheSettingThatDiffers(String text, String difference) {
-    assertThat(SettingsText.difference(run("{}"), run(text), _ -> false)).contains(difference);
+    assertThat(SettingsText.difference(run("{}"), run(text))).contains(difference);
   }
 
   /** The files of the module that reads them. */

@@ -6,7 +6,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,33 +29,6 @@ class ShardDefaultsTest {
   void cutsOnlyWhatIsWorthSharing(int agents, String network, int shards) {
     RunDefinition run = RunDefinition.of(plan(agents, network), 0);
     assertThat(run.shards().count(run.layout().size())).isEqualTo(shards);
-  }
-
-  @Test
-  void theSameCommandStillFindsARunThatWasNotSpread() {
-    TrainingRun planned = plan(6, "model.network=lenet5");
-    TrainingRun older =
-        TrainingRun.newBuilder(planned).setSpread(false).setShardValues(65_536).build();
-
-    assertThat(planned.getSpread()).isTrue();
-    assertThat(SettingsText.difference(older, planned, _ -> false)).isEmpty();
-  }
-
-  @ParameterizedTest
-  @CsvSource(
-      delimiter = '|',
-      value = {
-        "shard-values=1000 | shard-values 65536, not 1000",
-        "spread=true | spread false, not true",
-        "spread=false |"
-      })
-  void theUsersOwnValuesMustMatchARunThatWasNotSpread(String setting, String difference) {
-    TrainingRun planned = plan(6, setting);
-    TrainingRun older =
-        TrainingRun.newBuilder(planned).setSpread(false).setShardValues(65_536).build();
-
-    assertThat(SettingsText.difference(older, planned, new Overrides().set(setting)::has))
-        .isEqualTo(Optional.ofNullable(difference));
   }
 
   @Test

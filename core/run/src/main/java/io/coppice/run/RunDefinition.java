@@ -509,7 +509,7 @@ public record RunDefinition(
 
   /** Where a shard is in a topic by shard with so many partitions. */
   public int partitionOf(int shard, int partitions) {
-    return LogKeys.shardPartition(id(), definition.getSpread(), shard, partitions);
+    return LogKeys.shardPartition(id(), shard, partitions);
   }
 
   /** Bytes of the run's largest record, at most: a mask, a shard, or the definition's network. */

@@ -172,7 +172,7 @@ public final class RunArchiver {
         int partitions = reader.partitions(topic);
         for (int p = 0; p < partitions; p++) {
           boolean isUsed =
-              PartitionShards.in(run.id(), run.definition().getSpread(), p, partitions).first()
+              PartitionShards.in(run.id(), p, partitions).first()
                   < run.shards().count(run.mostValues());
           cuts.put(
               new TopicPartition(log.cluster().name(topic), p),

@@ -446,7 +446,7 @@ public final class RunStarter {
           existing.id());
     }
     Failures.throwIf(
-        SettingsText.difference(existing.definition(), run, given::has),
+        SettingsText.difference(existing.definition(), run),
         difference ->
             UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }

@@ -44,7 +44,6 @@ final class TestRuns {
             .setEvaluation(new Evaluation(RECONFIGURE_EVERY, EvaluationMode.CENTRAL, 0))
             .setCost(cost(cost))
             .setShardValues(SHARD_VALUES)
-            .setSpread(true)
             .setCheckpointEvery(3);
     run.getTraining().setServerOptimiser(ServerOptimiser.ADAM);
     run.getTraining().setServerLearningRate(0.03);

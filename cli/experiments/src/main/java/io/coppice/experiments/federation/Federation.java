@@ -148,7 +148,7 @@ public final class Federation implements AutoCloseable {
       return log.define(run, weights);
     }
     Failures.throwIf(
-        SettingsText.difference(existing.get().definition(), run, given::has),
+        SettingsText.difference(existing.get().definition(), run),
         setting ->
             UserError.badInput(
                 "%s run %s with %s: give the same options as then, or another %s.",

@@ -11,8 +11,8 @@ import java.util.stream.IntStream;
 public record PartitionShards(int first, int partitions) {
 
   /** The inverse of {@link LogKeys#shardPartition}. */
-  public static PartitionShards in(String runId, boolean isSpread, int partition, int partitions) {
-    return with(partition - LogKeys.shardPartition(runId, isSpread, 0, partitions), partitions);
+  public static PartitionShards in(String runId, int partition, int partitions) {
+    return with(partition - LogKeys.shardPartition(runId, 0, partitions), partitions);
   }
 
   /** The shards that share a partition with this one. */

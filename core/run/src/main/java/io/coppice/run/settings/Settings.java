@@ -716,14 +716,6 @@ public final class Settings {
               65_536,
               "Values per shard. Runs with many agents get smaller shards, so that several aggregators sum them"));
 
-  public static final Setting<Boolean> SPREAD =
-      add(
-          Setting.of(
-              "spread",
-              choice(Map.of("true", true, "false", false)),
-              true,
-              "Whether the run's id chooses its partitions. Older partners need false"));
-
   public static final List<Setting<?>> ALL = List.copyOf(DECLARED);
 
   private Settings() {}

@@ -24,14 +24,13 @@ class PartitionShardsTest {
   @Property
   void findsTheShardsWhereTheirWriterPutsThem(
       @ForAll String run,
-      @ForAll boolean isSpread,
       @ForAll @IntRange(max = 200) int shards,
       @ForAll @IntRange(max = 19) int partition,
       @ForAll @IntRange(min = 20, max = 30) int partitions) {
-    assertThat(PartitionShards.in(run, isSpread, partition, partitions).of(shards))
+    assertThat(PartitionShards.in(run, partition, partitions).of(shards))
         .containsExactlyElementsOf(
             IntStream.range(0, shards)
-                .filter(k -> LogKeys.shardPartition(run, isSpread, k, partitions) == partition)
+                .filter(k -> LogKeys.shardPartition(run, k, partitions) == partition)
                 .boxed()
                 .toList());
   }
