@@ -16,5 +16,5 @@ def root() -> Path:
 
 @pytest.fixture
 def bundle() -> Path:
-    """An open run of an earlier version."""
-    return ROOT / "core/audit/src/test/resources/released/b26cec5a/fedavg-open"
+    """An open run that deploy/release/renew-format has recorded."""
+    return ROOT / "core/audit/src/test/resources/bundles/fedavg-open"

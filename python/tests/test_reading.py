@@ -14,7 +14,7 @@ def test_frames_of_a_bundle(bundle: Path) -> None:
     run = coppice.open(bundle)
     assert list(run.rounds.index) == list(range(-1, 5))
     assert run.rounds.contributors[4] == ["agent-0", "agent-1", "agent-2"]
-    assert run.rounds.closed.dt.year.eq(2026).all()
+    assert run.rounds.closed.dt.year.between(2026, 2100).all()
     assert run.masks.density.iloc[0] == 1 and run.masks["round"].is_monotonic_increasing
     assert run.figures.accuracy.between(0, 1).all()
     with pytest.raises(coppice.Refused, match="coppice model export digits"):

@@ -22,7 +22,7 @@ import org.apache.avro.Schema;
  * and caching; all are set by Confluent's own keys, such as {@code basic.auth.user.info}.
  *
  * <p>What the registry lacks is looked up in {@link ReleasedSchemas}. So a log can move from the
- * embedded registry to a real one, and partners of the previous release can write to a new cluster.
+ * embedded registry to a real one.
  *
  * <p>The client is a relocated copy. Only this class uses it, because the partners' archive lacks
  * it.

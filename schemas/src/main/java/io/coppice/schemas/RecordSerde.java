@@ -23,8 +23,8 @@ import org.apache.kafka.common.serialization.Serializer;
  * Avro in Confluent's wire format: a zero byte, the schema id as a big-endian int, and Avro's
  * binary encoding. Any tool for that format can read our topics.
  *
- * <p>Avro converts records with an older schema to the current class. All our schemas are
- * BACKWARD_TRANSITIVE compatible. Safe for use by many threads.
+ * <p>Avro converts records with another compatible schema to the current class. Safe for use by
+ * many threads.
  */
 public final class RecordSerde<T extends SpecificRecord> implements Serializer<T>, Deserializer<T> {
 

@@ -1,38 +1,20 @@
 package io.coppice.schemas;
 
 import io.coppice.common.Resources;
-import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
 
 /**
- * Every schema that a supported version has written records with, and the id that these records
- * have in a log without a registry of its own. A changed schema becomes a new line of the file;
- * ReleasedSchemasTest checks that.
- *
- * <p>Missing ids belonged to development versions, and must not be used again.
+ * The schemas of the current {@link LogFormat}, with the ids that their records have in a log
+ * without a registry of its own. {@code deploy/release/renew-format} writes the list.
  */
 public final class ReleasedSchemas {
 
   static final String FILE = "released-schemas.txt";
 
-  /** The id of the oldest supported schema of {@link TrainingRun}. */
-  private static final int FIRST_RUN_ID = 1_000_027;
-
   private ReleasedSchemas() {}
-
-  /**
-   * Whether a serialised run, which may be null, has the id of a schema that is no longer
-   * supported.
-   */
-  public static boolean isRetiredRun(ByteBuffer value) {
-    return value != null
-        && value.remaining() > Integer.BYTES
-        && value.get(0) == 0
-        && value.getInt(1) < FIRST_RUN_ID;
-  }
 
   /** The schema with this fixed id, if there is one. */
   static Optional<Schema> schemaOf(int id) {

@@ -2,65 +2,106 @@ package io.coppice.schemas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.testing.Repository;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
-import org.apache.avro.SchemaCompatibility;
+import org.apache.avro.generic.GenericDatumReader;
+import org.apache.avro.generic.GenericDatumWriter;
+import org.apache.avro.io.DecoderFactory;
+import org.apache.avro.io.EncoderFactory;
 import org.apache.avro.specific.SpecificData;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 
-/** The logs of every version stay readable. */
+/** The list has the schemas of this program. {@code renew-format} lets this test write it. */
 class ReleasedSchemasTest {
 
-  private final SortedMap<Integer, Schema> released = ReleasedSchemas.byId();
+  private static final String LIST = "schemas/src/main/resources/io/coppice/schemas/";
+
+  /** Each file has two bytes that select a run and a topic, and then a record. */
+  private static final String FINDINGS =
+      "tests/fuzz/src/test/resources/io/coppice/fuzz/RecordsFuzzTestInputs/records";
+
+  private static final int ID_AT = 3;
+  private static final int CONTENT_AT = 7;
 
   /** Documentation may differ. */
   @Test
-  void listHasEverySchemaOfTheProgram() throws IOException {
-    SortedMap<Integer, Schema> wanted = new TreeMap<>(released);
-    current().filter(s -> !released.containsValue(s)).forEach(s -> wanted.put(next(wanted), s));
-    current().forEach(s -> wanted.replaceAll((id, known) -> known.equals(s) ? s : known));
-    Path file = Files.createDirectories(Path.of("target")).resolve(ReleasedSchemas.FILE);
+  void listHasExactlyTheSchemasOfTheProgram() throws IOException {
+    SortedMap<Integer, Schema> wanted = new TreeMap<>();
+    current().forEach(s -> wanted.put(LogFormat.firstId(LogFormat.CURRENT) + wanted.size(), s));
+    assertThat(wanted.lastKey()).isLessThan(LogFormat.firstId(LogFormat.CURRENT + 1));
+    if (Boolean.getBoolean("coppice.write-schemas")) {
+      write(wanted);
+    } else {
+      assertThat(ReleasedSchemas.byId().equals(wanted))
+          .withFailMessage("A schema has changed: run deploy/release/renew-format.")
+          .isTrue();
+    }
+  }
+
+  private static void write(Map<Integer, Schema> wanted) throws IOException {
+    try (Stream<Path> findings = Files.list(Repository.file(FINDINGS))) {
+      for (Path finding : findings.toList()) {
+        Files.write(finding, renewed(Files.readAllBytes(finding), wanted));
+      }
+    }
     Files.write(
-        file, wanted.entrySet().stream().map(s -> s.getKey() + " " + s.getValue()).toList());
-    assertThat(released.keySet())
-        .as(
-            "A schema has changed, so it needs a new id. In the repository's root:\n"
-                + "  cp schemas/%s schemas/src/main/resources/io/coppice/schemas/",
-            file)
-        .isEqualTo(wanted.keySet());
+        Repository.file(LIST + ReleasedSchemas.FILE),
+        wanted.entrySet().stream().map(s -> s.getKey() + " " + s.getValue()).toList());
   }
 
-  private static int next(SortedMap<Integer, Schema> schemas) {
-    return schemas.lastKey() + 1;
+  /** With a superseded id, a finding would be rejected before it reaches the code that it tests. */
+  private static byte[] renewed(byte[] finding, Map<Integer, Schema> wanted) throws IOException {
+    int oldId = finding.length < CONTENT_AT ? 0 : ByteBuffer.wrap(finding).getInt(ID_AT);
+    Schema old = ReleasedSchemas.byId().get(oldId);
+    for (var now : wanted.entrySet()) {
+      if (old != null && now.getValue().getFullName().equals(old.getFullName())) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.write(finding, 0, ID_AT);
+        out.write(ByteBuffer.allocate(Integer.BYTES).putInt(now.getKey()).array());
+        out.write(
+            converted(
+                Arrays.copyOfRange(finding, CONTENT_AT, finding.length), old, now.getValue()));
+        return out.toByteArray();
+      }
+    }
+    return finding;
   }
 
-  @ParameterizedTest
-  @MethodSource("current")
-  void todaysClassesReadEveryVersion(Schema current) {
-    assertThat(
-            released.values().stream().filter(s -> s.getFullName().equals(current.getFullName())))
-        .allSatisfy(
-            written ->
-                assertThat(
-                        SchemaCompatibility.checkReaderWriterCompatibility(current, written)
-                            .getResult()
-                            .getIncompatibilities())
-                    .isEmpty());
+  private static byte[] converted(byte[] content, Schema old, Schema now) throws IOException {
+    try {
+      read(content, old, old);
+    } catch (IOException | AvroRuntimeException _) {
+      return content; // it tests the decoder
+    }
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    new GenericDatumWriter<>(now)
+        .write(read(content, old, now), EncoderFactory.get().directBinaryEncoder(out, null));
+    return out.toByteArray();
   }
 
-  static Stream<Schema> current() {
+  private static Object read(byte[] content, Schema written, Schema wanted) throws IOException {
+    return new GenericDatumReader<>(written, wanted)
+        .read(null, DecoderFactory.get().binaryDecoder(content, null));
+  }
+
+  private static List<Schema> current() {
     return Arrays.stream(Topic.values())
         .map(Topic::type)
         .distinct()
         .map(type -> ConfluentSchemaRegistry.portable(SpecificData.get().getSchema(type)))
-        .map(schema -> new Schema.Parser().parse(schema));
+        .map(schema -> new Schema.Parser().parse(schema))
+        .toList();
   }
 }

@@ -8,6 +8,7 @@ import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TypeProto;
 import io.coppice.learning.onnx.proto.ValueInfoProto;
+import io.coppice.testing.Repository;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -65,13 +66,17 @@ class HostileFilesTest {
   }
 
   @Test
-  void schemaWithoutEndIsRefused() {
+  void schemaWithoutEndIsRefused(@TempDir Path bundle) throws IOException {
+    Files.copy(
+        Repository.file("core/audit/src/test/resources/bundles/fedavg-open/manifest.json"),
+        bundle.resolve("manifest.json"));
+    Files.copy(FILES.resolve("endless-schema.avro"), bundle.resolve("runs-0.avro"));
     refuses(
         "runs-0@0 cannot be read: its schema has more than 10000 fields.",
         "audit",
         "verify",
         "--bundle",
-        FILES.resolve("endless-schema").toString());
+        bundle.toString());
   }
 
   /** Each line names the one before it ten times. */

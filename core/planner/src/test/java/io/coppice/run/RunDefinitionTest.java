@@ -84,7 +84,6 @@ class RunDefinitionTest {
     definition.setData(
         DataDefinition.newBuilder()
             .setClasses(List.of("0", "2", "1"))
-            .setFeatures(List.of())
             .setMeans(List.of())
             .setDeviations(List.of())
             .setShares(List.of(0.64, 0.32, 0.04))

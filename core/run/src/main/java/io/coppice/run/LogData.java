@@ -15,7 +15,6 @@ import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.PictureColours;
 import io.coppice.schemas.PictureFitting;
 import io.coppice.schemas.TrainingRun;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 
@@ -97,7 +96,6 @@ public final class LogData {
         .setLabel(spec.label().orElse(""))
         .setLabelGaps(spec.labelGaps())
         .setClasses(spec.classes())
-        .setFeatures(List.of())
         .setShares(spec.shares())
         .setColumns(spec.columns().stream().map(LogData::write).toList())
         .setIgnored(spec.ignored())

@@ -7,6 +7,7 @@ import io.coppice.run.relay.RelayException;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -15,6 +16,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
@@ -99,7 +101,21 @@ public final class ClusterOptions extends BrokerOptions {
     if (!ask(admin -> admin.listTopics().names().get()).contains(runs)) {
       throw UserError.notYet("There is no topic " + runs + " at " + brokers() + ".");
     }
+    checkFormat();
     return EventLog.of(cluster);
+  }
+
+  /** Refuses a log of another format, before any topic is created or any record is written. */
+  private void checkFormat() throws InterruptedException {
+    ClusterConfig cluster = config();
+    List<String> needed = List.of(cluster.name(Topic.RUNS), cluster.name(Topic.ROUNDS));
+    if (ask(admin -> admin.listTopics().names().get()).containsAll(needed)) {
+      try {
+        EventLog.of(cluster).checkFormat();
+      } catch (SchemaRegistry.UnreachableException e) {
+        throw UserError.notYet(e, "%s.", e.getMessage());
+      }
+    }
   }
 
   /**
@@ -114,6 +130,7 @@ public final class ClusterOptions extends BrokerOptions {
 
   /** The same for a catalogue. Without a replication, that of the client properties counts. */
   public Sizing createTopics(TopicCatalogue catalogue, Sizing wanted) throws InterruptedException {
+    checkFormat();
     return ask(admin -> catalogue.ensure(admin, wanted.orReplicated(config().replication())));
   }
 
@@ -127,6 +144,7 @@ public final class ClusterOptions extends BrokerOptions {
       }
       return;
     }
+    checkFormat();
     ask(admin -> new TopicCatalogue(config().topicPrefix()).check(admin, Duration.ZERO));
   }
 

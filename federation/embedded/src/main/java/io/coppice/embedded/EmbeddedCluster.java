@@ -1,14 +1,19 @@
 package io.coppice.embedded;
 
+import io.coppice.common.Failures;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.schemas.ReleasedSchemas;
+import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.record.internal.MemoryRecords;
@@ -94,29 +99,45 @@ public final class EmbeddedCluster implements AutoCloseable {
   /**
    * Checks that this version can read the log in a directory, if there is one. It changes no file.
    *
-   * @throws EmbeddedClusterException if the first run has a schema that is no longer supported
+   * @throws EmbeddedClusterException if its runs have another {@link LogFormat}
    */
   public static void checkVersion(Path directory) {
-    String runs = Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX);
-    Path segment = directory.resolve("broker", runs + "-0", "00000000000000000000.log");
-    if (!Files.exists(segment)) {
-      return;
+    if (segments(directory, Topic.ROUNDS).allMatch(file -> file.toFile().length() == 0)) {
+      return; // without a ledger, the log holds no evidence
     }
+    List<Integer> formats =
+        segments(directory, Topic.RUNS)
+            .flatMap(file -> batches(file).stream())
+            .flatMapToInt(batch -> LogFormat.ofFixedId(batch.iterator().next().value()).stream())
+            .boxed()
+            .toList();
+    Failures.throwIf(
+        LogFormat.refusal("The log in " + directory, formats),
+        sentence -> new EmbeddedClusterException("%s", sentence));
+  }
+
+  /** The first segment of each of a topic's partitions. */
+  private static Stream<Path> segments(Path directory, Topic topic) {
+    String name = topic.name(ClusterConfig.DEFAULT_TOPIC_PREFIX);
+    return IntStream.iterate(0, partition -> partition + 1)
+        .mapToObj(partition -> directory.resolve("broker", name + "-" + partition))
+        .takeWhile(Files::isDirectory)
+        .map(partition -> partition.resolve("00000000000000000000.log"));
+  }
+
+  private static List<RecordBatch> batches(Path segment) {
+    List<RecordBatch> intact = new ArrayList<>();
     try {
-      RecordBatch first =
-          MemoryRecords.readableRecords(ByteBuffer.wrap(Files.readAllBytes(segment))).firstBatch();
-      if (first != null
-          && first.isValid()
-          && !first.isControlBatch()
-          && ReleasedSchemas.isRetiredRun(first.iterator().next().value())) {
-        throw new EmbeddedClusterException(
-            "%s is from a development version before commit b26cec5a, whose logs this version"
-                + " cannot read: open it with that version, or choose another directory.",
-            directory);
+      ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(segment));
+      for (RecordBatch batch : MemoryRecords.readableRecords(bytes).batches()) {
+        if (batch.isValid() && !batch.isControlBatch()) {
+          intact.add(batch);
+        }
       }
     } catch (IOException | KafkaException e) {
       // The broker repairs the file, or says what is wrong with it.
     }
+    return intact;
   }
 
   private static TopicCatalogue.Sizing ensureTopics(

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
@@ -15,6 +16,7 @@ import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,10 +38,11 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class EmbeddedClusterTest {
+
+  /** The last id of the format before this one. */
+  private static final int OLDER_ID = LogFormat.firstId(LogFormat.CURRENT) - 1;
 
   private static final Sizing SMALL = new Sizing(2, 1, Optional.empty());
 
@@ -73,33 +76,38 @@ class EmbeddedClusterTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {1, 1_000_025})
-  void refusesALogWithARetiredSchemaAndLeavesItUntouched(int id, @TempDir Path directory)
-      throws IOException {
-    Path segment = writeFirstRun(directory, id);
-    byte[] before = Files.readAllBytes(segment);
+  @Test
+  void refusesAnOlderLogAndLeavesItUntouched(@TempDir Path directory) throws IOException {
+    Path runs = write(directory, "runs", OLDER_ID);
+    Path ledger = write(directory, "rounds", OLDER_ID);
+    byte[] before = Files.readAllBytes(runs);
     assertThatThrownBy(() -> EmbeddedCluster.start(directory, 0))
         .isInstanceOf(EmbeddedClusterException.class)
-        .hasMessageStartingWith(directory + " is from a development version");
+        .hasMessageStartingWith("The log in " + directory + " has an older format");
     try (Stream<Path> files = Files.walk(directory)) {
-      assertThat(files.filter(Files::isRegularFile)).containsExactly(segment);
+      assertThat(files.filter(Files::isRegularFile)).containsExactlyInAnyOrder(runs, ledger);
     }
-    assertThat(segment).hasBinaryContent(before);
+    assertThat(runs).hasBinaryContent(before);
   }
 
   @Test
-  void acceptsTheOldestSupportedLog(@TempDir Path directory) throws IOException {
-    writeFirstRun(directory, 1_000_027);
+  void aStrayRecordOfAnOlderFormatCondemnsNoLog(@TempDir Path directory) throws IOException {
+    write(directory, "runs", OLDER_ID);
+    assertThatCode(() -> EmbeddedCluster.checkVersion(directory)).doesNotThrowAnyException();
+    write(directory, "runs", OLDER_ID + 1);
+    write(directory, "rounds", OLDER_ID);
     assertThatCode(() -> EmbeddedCluster.checkVersion(directory)).doesNotThrowAnyException();
   }
 
-  private static Path writeFirstRun(Path directory, int schemaId) throws IOException {
-    SimpleRecord run = new SimpleRecord(ByteBuffer.allocate(9).putInt(1, schemaId).array());
-    Path partition = Files.createDirectories(directory.resolve("broker/coppice.runs-0"));
+  /** Appends a record to the first segment of a topic. */
+  private static Path write(Path directory, String topic, int schemaId) throws IOException {
+    SimpleRecord record = new SimpleRecord(ByteBuffer.allocate(9).putInt(1, schemaId).array());
+    Path partition = Files.createDirectories(directory.resolve("broker/coppice." + topic + "-0"));
     return Files.write(
         partition.resolve("00000000000000000000.log"),
-        Utils.toArray(MemoryRecords.withRecords(Compression.NONE, run).buffer()));
+        Utils.toArray(MemoryRecords.withRecords(Compression.NONE, record).buffer()),
+        StandardOpenOption.CREATE,
+        StandardOpenOption.APPEND);
   }
 
   @Test

@@ -72,7 +72,14 @@ class RecordsFuzzTest {
           Topic.CHECKPOINTS,
           Topic.ROUNDS);
   private static final List<Run> RUNS =
-      Stream.of("fedavg-open", "fedavg-private", "dpsgd", "solve", "statistics")
+      Stream.of(
+              "fedavg-open",
+              "fedavg-private",
+              "dpsgd",
+              "solve",
+              "statistics",
+              "fedavg-table",
+              "dpsgd-table")
           .map(Run::read)
           .toList();
 
@@ -80,7 +87,7 @@ class RecordsFuzzTest {
   private static final long MOST_BYTES = 100 << 20;
   private static final Duration MOST_TIME = Duration.ofSeconds(2);
 
-  /** The ids stay the same in later versions, so findings do, too. */
+  /** Findings contain these ids, so {@code renew-format} rewrites them with each new format. */
   private record FixedIds(SortedMap<Integer, Schema> schemas) implements SchemaRegistry {
     @Override
     public int idOf(String subject, Schema schema) {
@@ -101,9 +108,9 @@ class RecordsFuzzTest {
   /** A real run, whose records are the seeds. */
   private record Run(RunDefinition definition, MaskPublished mask, List<Entry> entries) {
     static Run read(String name) {
-      String bundle = "core/audit/src/test/resources/released/b26cec5a/" + name;
+      String bundle = "core/audit/src/test/resources/bundles/" + name;
       try (BundleEvidence evidence = BundleEvidence.open(Repository.file(bundle))) {
-        RunDefinition run = evidence.runs().getFirst();
+        RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
         List<Entry> entries = new ArrayList<>();
         for (Topic topic : TOPICS) {
           evidence.forEach(run, topic, SpecificRecord.class, (at, _) -> entries.add(entry(at)));

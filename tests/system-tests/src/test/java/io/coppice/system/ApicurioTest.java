@@ -84,9 +84,9 @@ class ApicurioTest {
             config);
   }
 
-  /** The run is defined with the embedded registry's ids, as in the volume of an older compose. */
+  /** The run is defined with the embedded registry's ids, as in a log that has moved. */
   @Test
-  void olderLogContinuesAndConfluentsDeserializerReadsTheNewRecords() throws Exception {
+  void movedLogContinuesAndConfluentsDeserializerReadsTheNewRecords() throws Exception {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
     RunDefinition run =
         EventLog.of(withEmbeddedRegistry).define(TestRuns.tiny("moved", 3, both).build());

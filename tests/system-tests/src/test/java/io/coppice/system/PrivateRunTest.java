@@ -71,7 +71,6 @@ class PrivateRunTest {
     draft.setData(
         DataDefinition.newBuilder()
             .setClasses(List.of("0", "b", "c", "d", "e", "f", "g", "h", "i", "j"))
-            .setFeatures(List.of())
             .setMeans(List.of())
             .setDeviations(List.of())
             .setLeftOut(0.99)

@@ -12,8 +12,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.coppice.common.Failures;
 import io.coppice.common.WholeFile;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
@@ -62,7 +64,7 @@ public record BundleManifest(
   public static final String FILE = "manifest.json";
 
   private static final String FORMAT = "coppice-evidence-bundle";
-  private static final int VERSION = 1;
+  private static final int VERSION = LogFormat.CURRENT;
 
   /** More than any cluster supports. */
   private static final int MAX_PARTITIONS = 1_000_000;
@@ -130,7 +132,7 @@ public record BundleManifest(
   /**
    * Reads the manifest of a bundle. {@link #isIntact} says whether its digest holds.
    *
-   * @throws BundleFormatException if it is missing or malformed, or its version is unknown
+   * @throws BundleFormatException if it is missing or malformed, or has another {@link LogFormat}
    */
   static BundleManifest read(Path directory) {
     Path file = directory.resolve(FILE);
@@ -140,11 +142,14 @@ public record BundleManifest(
     }
     try {
       JsonNode json = JSON.readTree(file.toFile());
-      if (!json.path("format").asText().equals(FORMAT) || json.path("version").asInt() != VERSION) {
+      if (!json.path("format").asText().equals(FORMAT) || !json.path("version").isInt()) {
         throw new BundleFormatException(
             "%s has format %s, version %s; this program reads %s, version %d.",
             file, json.path("format"), json.path("version"), FORMAT, VERSION);
       }
+      Failures.throwIf(
+          LogFormat.refusal("The bundle " + directory, List.of(json.path("version").asInt())),
+          sentence -> new BundleFormatException("%s", sentence));
       return JSON.treeToValue(json, BundleManifest.class);
     } catch (JsonProcessingException e) {
       String problem =

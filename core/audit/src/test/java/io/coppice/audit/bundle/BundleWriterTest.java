@@ -12,6 +12,7 @@ import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.StartMask;
@@ -228,7 +229,7 @@ class BundleWriterTest {
   void digestCoversTheDocumentedText() throws IOException {
     BundleManifest manifest = write(run.run());
     assertThat(manifest.content().lines())
-        .startsWith("coppice-evidence-bundle 1", "coppice 1.0", "run run")
+        .startsWith("coppice-evidence-bundle " + LogFormat.CURRENT, "coppice 1.0", "run run")
         .contains("log somewhere", "topic updates 3", "topic rounds 1")
         .anyMatch(line -> line.matches("ledger 0 unfinished [0-9a-f]{64}"))
         .anyMatch(line -> line.matches("file masks-0.avro 1 7 7 \\d+ [0-9a-f]{64}"));
@@ -241,12 +242,27 @@ class BundleWriterTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"-1, an older format", "1, a newer format"})
+  void refusesAnotherFormatWithoutCallingItChanged(int step, String format) throws IOException {
+    write(run.run());
+    Path manifest = bundle.resolve("manifest.json");
+    String version = "\"version\" : ";
+    Files.writeString(
+        manifest,
+        Files.readString(manifest)
+            .replace(version + LogFormat.CURRENT, version + (LogFormat.CURRENT + step)));
+    assertThatThrownBy(() -> BundleEvidence.open(bundle))
+        .isInstanceOf(BundleFormatException.class)
+        .hasMessageStartingWith("The bundle " + bundle + " has " + format);
+  }
+
+  @ParameterizedTest
   @CsvSource(
       delimiter = '|',
       textBlock =
           """
-          "version" : 1     | "version" : 2      | version 2; this program reads coppice-evidence-bundle, version 1.
-          coppice-evidence  | chopped-evidence   | has format "chopped-evidence-bundle", version 1
+          "version" :       | "versions" :       | this program reads coppice-evidence-bundle, version
+          coppice-evidence  | chopped-evidence   | has format "chopped-evidence-bundle", version
           "run" : "run"     | "run" : "Run!"     | 'Run!' is not a run id
           masks-0.avro      | ../secret          | ../secret should be masks-0.avro
           "masks" : 1       | "masques" : 1      | 'topics' is missing, unknown or of the wrong type

@@ -42,7 +42,7 @@ class MetricsSummaryTest {
 
   private static RunDefinition run(DataDefinition.Builder data) {
     TrainingRun.Builder run = Definitions.run("run");
-    run.setData(data.setFeatures(List.of()).setMeans(List.of()).setDeviations(List.of()).build());
+    run.setData(data.setMeans(List.of()).setDeviations(List.of()).build());
     return RunDefinition.of(run.build(), 0);
   }
 

@@ -171,7 +171,6 @@ class RunViewTest {
             .setData(
                 DataDefinition.newBuilder()
                     .setClasses(List.of())
-                    .setFeatures(List.of())
                     .setMeans(List.of())
                     .setDeviations(List.of())
                     .setTargetMean(280_000.0)

@@ -10,6 +10,7 @@ import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
@@ -17,19 +18,23 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunCommands;
+import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
@@ -77,6 +82,39 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
             }
           });
     }
+  }
+
+  /**
+   * Checks that this version can read the log. Call it before anything is written.
+   *
+   * @throws UserError if the log has a ledger, and all its runs have another {@link LogFormat}
+   */
+  public void checkFormat() {
+    Transport transport = Transport.of(cluster);
+    try (RecordSource source = transport.source()) {
+      List<Place> ledger =
+          IntStream.range(0, source.partitions(Topic.ROUNDS))
+              .mapToObj(partition -> new Place(Topic.ROUNDS, partition))
+              .toList();
+      if (source.offsets(ledger, RecordSource.END).values().stream().allMatch(end -> end == 0)) {
+        return;
+      }
+    }
+    SchemaRegistry registry = transport.registry();
+    Set<Integer> formats = new HashSet<>();
+    try (LogReader reader = new LogReader(cluster)) {
+      reader.followFromStart(Topic.RUNS);
+      while (!formats.contains(LogFormat.CURRENT) && !reader.hasReachedEnd()) {
+        for (Entry entry : reader.poll(POLL)) {
+          if (entry.value() != null && !formats.contains(LogFormat.CURRENT)) {
+            LogFormat.ofRun(ByteBuffer.wrap(entry.value()), registry).ifPresent(formats::add);
+          }
+        }
+      }
+    }
+    Failures.throwIf(
+        LogFormat.refusal("The log in the topics " + cluster.topicPrefix() + "*", formats),
+        sentence -> UserError.badInput("%s", sentence));
   }
 
   // Runs

@@ -95,7 +95,6 @@ class DefinitionValidatorTest {
         .setData(
             DataDefinition.newBuilder()
                 .setClasses(List.of())
-                .setFeatures(List.of())
                 .setMeans(List.of())
                 .setDeviations(List.of())
                 .setTargetMean(3.0)

@@ -60,7 +60,6 @@ class DisclosureLimitsTest {
     run.setData(
         DataDefinition.newBuilder()
             .setClasses(List.of("no", "yes"))
-            .setFeatures(List.of())
             .setMeans(List.of())
             .setDeviations(List.of())
             .setShares(List.of(0.999, 0.001))
