@@ -40,10 +40,10 @@ def found(trial, coppice, own, test, bits_per_second=None):
     partners, links = [], []
     for name, data in zip(PARTNERS, own):
         options = ["--data", data, "--max-epsilon", "none"]
-        # Stored answers, which every version reads: noise is optional, and any recipe is allowed.
+        # Stored answers: noise is optional, and any recipe is allowed.
         (trial.directory / name).mkdir()
-        (trial.directory / name / "noise").write_text("no\n")
-        (trial.directory / name / "any-recipe").write_text("yes\n")
+        (trial.directory / name / "noise.json").write_text('{"need": "OPTIONAL"}')
+        (trial.directory / name / "any-recipe.json").write_text('{"yes": true}')
         if bits_per_second:
             links.append(trial.enter_context(ThinLink(port, bits_per_second)))
             options += ["--proxy", f"http://{links[-1].address}"]

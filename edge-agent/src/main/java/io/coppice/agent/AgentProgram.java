@@ -140,7 +140,6 @@ public final class AgentProgram extends Program {
         !isRequired,
         Terms.Weights.VERIFIED,
         allowsAnySettings,
-        consent.allowsValidation(),
         definition,
         Math.max(samples, DisclosureLimits.MIN_SAMPLES),
         Optional.of(limit),
@@ -158,7 +157,7 @@ public final class AgentProgram extends Program {
     }
     String problem =
         home.directory()
-            + " cannot be written, so this agent cannot notice changed data or a rolled back log; choose another --directory.";
+            + " cannot be written, so this agent cannot notice changed data or a rolled back log; make it writable, because it remembers your answers.";
     if (!terms.allowsOpenRuns() || directory != null) {
       throw UserError.badInput("%s", problem);
     }

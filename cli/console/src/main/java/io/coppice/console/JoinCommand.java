@@ -95,7 +95,6 @@ final class JoinCommand extends Subcommand {
       return;
     }
     PartnerNode.Builder partner = configure(PartnerNode.builder(file, home.directory()));
-    home.checkVersion();
     if (shared != null) {
       new ModelStore(home)
           .shareIn(Optional.of(shared).filter(path -> !path.equals(Path.of("none"))));

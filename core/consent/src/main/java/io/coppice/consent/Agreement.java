@@ -14,8 +14,8 @@ import java.util.Optional;
  * @param preprocessing empty if only the answer was recovered, until a run has it again
  * @param differences from the owner's schema, when the question came up
  * @param derivedFrom the id of the statistics whose consent this one has used up
- * @param recovered whether the answer is from a damaged file, or one of an earlier version. What it
- *     has covered is unknown, so it spares no other question
+ * @param recovered whether the answer is from a damaged file. What it has covered is unknown, so it
+ *     spares no other question
  */
 record Agreement(
     Answer answer,

@@ -91,7 +91,7 @@ public final class ConsentPolicy {
       ConsentState before = answers.read();
       if (before.sets().hasReplaced(listed.partners())) {
         LOG.warn(
-            "--partners has a key that you have replaced, so its runs are refused. If the newer key was a mistake, delete the lines with it in {}.",
+            "--partners has a key that you have replaced, so its runs are refused. If the newer key was a mistake, delete the answers with it in {}.",
             home.orElseThrow().file(ConsentStore.SETS));
       } else {
         answers.write(before, before.with(before.sets().withList(listed.partners())));
@@ -261,9 +261,6 @@ public final class ConsentPolicy {
 
   /** Stores the answer about a run. Without noise, a yes also covers its preprocessing. */
   public void rememberRun(RunDefinition run, boolean agrees) {
-    if (agrees && run.isSteered()) {
-      home().ifPresent(own -> own.remember(PartnerHome.VALIDATION, true));
-    }
     change(
         state -> {
           ConsentState answered = state.with(state.runs().withAnswer(run, agrees));

@@ -15,7 +15,6 @@ import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.run.validation.Steering;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -259,22 +258,7 @@ public final class ConsentRules {
     }
     return (checksLink() ? link(start) : foreignWeights())
         .or(() -> DefinitionValidator.refusal(run.definition()).flatMap(this::decline))
-        .or(this::samplesPerRound)
-        .or(this::fixedValidation);
-  }
-
-  /** An owner who can be asked decides about it with the recipe. */
-  private Optional<ConsentDecision> fixedValidation() {
-    return refuseIf(
-        run.isSteered()
-            && !isAsked()
-            && !terms.allowsOpenRuns()
-            && !terms.allowsValidation()
-            && terms.definition().isEmpty(),
-        AbsenceReason.CONSENT,
-        "Run %s has no noise, publishes sums of validation errors, and by default has %s. Allow such runs with --allow-validation.",
-        run.id(),
-        Steering.LIMITS);
+        .or(this::samplesPerRound);
   }
 
   /** Whether the decision depends on {@link RunFacts.Start}, which takes a whole audit to find. */
@@ -399,7 +383,8 @@ public final class ConsentRules {
       why =
           unanswered(
               run.hasDifferentialPrivacy()
-                  ? "raised your limit for epsilon to " + state.runs().details(run).getFirst()
+                  ? "raised your limit for epsilon to "
+                      + state.runs().neededLimit(run).orElseThrow()
                   : "agreed to this run without differential privacy");
     }
     return ask(why, Subject.RUN, Set.of());
@@ -414,15 +399,15 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> usualRecipe() {
-    List<String> deviations =
-        run.hasDifferentialPrivacy() || terms.trustsRecipes() ? List.of() : Recipe.deviations(run);
+    Map<String, String> deviations =
+        run.hasDifferentialPrivacy() || terms.trustsRecipes() ? Map.of() : Recipe.deviations(run);
     return refuseIf(
         !deviations.isEmpty(),
         AbsenceReason.CONSENT,
         "Run %s has no noise, and other settings than the defaults (%s), so its sums could show"
             + " whole rows. Read 'coppice run show %1$s', and allow it with --definition %s.",
         run.id(),
-        String.join(", ", deviations),
+        String.join(", ", Recipe.texts(deviations)),
         shortDigest());
   }
 

@@ -41,8 +41,8 @@ import org.apache.kafka.common.cache.SynchronizedCache;
  */
 record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
 
-  static final String SETS = "sets.txt";
-  private static final String RUNS = "recipes.txt";
+  static final String SETS = "sets.json";
+  private static final String RUNS = "recipes.json";
 
   private static final ObjectMapper JSON =
       JsonMapper.builder()
@@ -71,15 +71,25 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   }
 
   static PartnerSets sets(PartnerHome home) {
-    List<String> lines = home.lines(SETS);
     return UserError.reading(
-        home.file(SETS) + " is damaged",
-        () -> new PartnerSets(lines.stream().map(PartnerSets.Answer::parse).toList()));
+        () ->
+            home.readJson(
+                    SETS,
+                    PartnerSets.class,
+                    "your answers about partners, also refusals, are forgotten")
+                .orElseGet(
+                    () ->
+                        UserError.reading(
+                            home.file("sets.txt") + " is damaged",
+                            () -> EarlierRefusals.sets(home))));
   }
 
   private static RunConsent runs(PartnerHome home) {
-    List<String> lines = home.lines(RUNS);
-    return UserError.reading(home.file(RUNS) + " is damaged", () -> RunConsent.parse(lines));
+    return UserError.reading(
+        () ->
+            home.readJson(
+                    RUNS, RunConsent.class, "your answers about runs, also refusals, are forgotten")
+                .orElseGet(() -> EarlierRefusals.runs(home)));
   }
 
   static PreprocessingConsent preprocessing(PartnerHome home) {
@@ -87,25 +97,17 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     String[] names =
         home.file(PreprocessingConsent.DIRECTORY)
             .toFile()
-            .list((_, name) -> name.matches("[0-9a-f]+(-[\\w-]+)?\\.(json|txt)"));
+            .list((_, name) -> name.matches("[0-9a-f]+(-[\\w-]+)?\\.json"));
     for (String name : Objects.requireNonNullElse(names, new String[0])) {
-      entries.computeIfAbsent(name.substring(0, name.indexOf('.')), id -> agreement(home, id));
+      entries.put(name.replace(".json", ""), agreement(home, name));
     }
-    return new PreprocessingConsent(entries);
+    return new PreprocessingConsent(entries).withRefusalsOfOtherFormats();
   }
 
-  /**
-   * Earlier versions wrote a text file with the answer in its first line. A damaged answer counts
-   * as no, so the owner is asked again.
-   */
-  private static Agreement agreement(PartnerHome home, String id) {
-    String file = PreprocessingConsent.DIRECTORY + "/" + id;
-    List<String> old = home.lines(file + ".txt"); // first, because a writer deletes it last
-    String json = String.join("\n", home.lines(file + ".json"));
+  /** A damaged answer counts as no, so the owner is asked again. */
+  private static Agreement agreement(PartnerHome home, String name) {
     try {
-      return json.isEmpty() && !old.isEmpty()
-          ? Agreement.recover(JSON.convertValue(old.getFirst().strip(), Agreement.Answer.class))
-          : parse(json);
+      return parse(String.join("\n", home.lines(PreprocessingConsent.DIRECTORY + "/" + name)));
     } catch (JsonProcessingException | IllegalArgumentException e) {
       return Agreement.recover(Agreement.Answer.NO);
     }
@@ -174,10 +176,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
 
   private static void writeAnswers(PartnerHome home, ConsentState before, ConsentState after) {
     if (!after.sets().equals(before.sets())) {
-      home.write(
-          SETS,
-          "Your answers about sets of partners. For each set, the last one counts.",
-          after.sets().answers().stream());
+      home.writeJson(SETS, after.sets());
       if (after.terms().peers() instanceof Terms.Asked) { // other owners write this list themselves
         home.write(
             "partners.txt",
@@ -186,17 +185,13 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
       }
     }
     if (!after.runs().equals(before.runs())) {
-      home.write(
-          RUNS,
-          "Your answers about single runs. To take one back, write NO and restart.",
-          after.runs().lines());
+      home.writeJson(RUNS, after.runs());
     }
     for (var entry : after.preprocessing().entries().entrySet()) {
       if (!entry.getValue().equals(before.preprocessing().entries().get(entry.getKey()))) {
         home.subdirectory(PreprocessingConsent.DIRECTORY);
         String file = PreprocessingConsent.DIRECTORY + "/" + entry.getKey();
         home.write(file + ".json", JSON.valueToTree(entry.getValue()).toPrettyString() + "\n");
-        var _ = home.file(file + ".txt").toFile().delete(); // if it stays, it is ignored
       }
     }
   }

@@ -13,14 +13,6 @@ public final class DefinitionOption {
   @Option(names = "--definition", paramLabel = "DIGEST")
   private String definition;
 
-  @Option(names = "--allow-validation")
-  private boolean allowsValidation;
-
-  /** See {@link Terms#allowsValidation}. */
-  public boolean allowsValidation() {
-    return allowsValidation;
-  }
-
   /**
    * The first digits of its digest; empty if the owner has named none.
    *

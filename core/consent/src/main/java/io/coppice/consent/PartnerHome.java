@@ -3,9 +3,16 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonDeserializer;
+import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.common.LockFile;
 import io.coppice.common.WholeFile;
@@ -27,15 +34,18 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.KeyPair;
+import java.time.LocalDate;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** What a partner keeps on its own machine: its key, whom it knows, and what it has agreed to. */
 public record PartnerHome(String partner, Path directory, Path keyFile) {
 
-  private static final String PROPERTIES = "relay.properties";
+  public static final String PROPERTIES = "relay.properties";
   private static final String PROXY = "relay.proxy=";
   private static final String DATA = "data-path";
 
@@ -46,21 +56,18 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public static final String NEWS = "news.txt";
 
   /** The question whether to take part at all. */
-  public static final String CONSENT = "consent";
+  public static final String CONSENT = "consent.json";
 
   /** The question whether runs may bring networks of their own. */
-  public static final String ANY_NETWORK = "any-network";
+  public static final String ANY_NETWORK = "any-network.json";
 
   /** The question whether the operator may choose the settings of runs without noise. */
-  public static final String ANY_RECIPE = "any-recipe";
-
-  /** The question whether runs on tables may validate, grow, and take large steps. */
-  public static final String VALIDATION = "validation";
+  public static final String ANY_RECIPE = "any-recipe.json";
 
   /** The question whether runs need differential privacy. */
-  private static final String NOISE = "noise";
+  private static final String NOISE = "noise.json";
 
-  /** The question how much all runs with differential privacy may reveal. */
+  /** The limit of the budget. Like the budget, it keeps its format in every version. */
   private static final String MAX_EPSILON = "max-epsilon";
 
   private static final String HEAD =
@@ -72,36 +79,54 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   private static final ObjectMapper JSON =
       new ObjectMapper()
           .registerModule(new Jdk8Module())
+          .registerModule(asText(LocalDate.class, LocalDate::toString, LocalDate::parse))
+          .registerModule(asText(Partner.class, PartnerSets::line, PartnerSets::partner))
           .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES);
+
+  private record Answer(boolean yes) {}
+
+  private record Noise(Need need) {
+    Noise {
+      Objects.requireNonNull(need);
+    }
+  }
 
   /** A directory that also holds the key. */
   public PartnerHome(String partner, Path directory) {
     this(partner, directory, directory.toAbsolutePath().resolve("partner.pem"));
   }
 
-  /**
-   * @throws UserError if the directory lacks answers that this version relies on
-   */
-  public void checkVersion() {
-    boolean isOld =
-        Files.notExists(file(ConsentStore.SETS))
-            || (Files.exists(file("samples.txt"))
-                && Files.notExists(file(PreprocessingConsent.DIRECTORY)));
-    if (hasConsented() && isOld) {
-      throw UserError.badInput(
-          "%s is from an early development version of Coppice; ask for a new invitation, and join with another --dir.",
-          directory);
-    }
+  /** Makes JSON hold a type as one string. */
+  private static <T> SimpleModule asText(
+      Class<T> type, Function<T, String> write, Function<String, T> read) {
+    return new SimpleModule(type.getName())
+        .addSerializer(
+            type,
+            new JsonSerializer<T>() {
+              @Override
+              public void serialize(T value, JsonGenerator json, SerializerProvider provider)
+                  throws IOException {
+                json.writeString(write.apply(value));
+              }
+            })
+        .addDeserializer(
+            type,
+            new JsonDeserializer<T>() {
+              @Override
+              public T deserialize(JsonParser json, DeserializationContext context)
+                  throws IOException {
+                return read.apply(json.getText());
+              }
+            });
   }
 
   /**
    * Creates the directory, and closes it to other users: its models and cached sums can show rows.
    *
    * @return whether it held a key before, and was open to others
-   * @throws UserError if it is too old for this version, or cannot be written
+   * @throws UserError if it cannot be written
    */
   public boolean prepare() {
-    checkVersion();
     Set<PosixFilePermission> ownerOnly = PosixFilePermissions.fromString("rwx------");
     try {
       if (Files.getPosixFilePermissions(subdirectory("")).equals(ownerOnly)) {
@@ -111,7 +136,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
       return Files.exists(keyFile);
     } catch (IOException e) {
       throw UserError.badInput(
-          e, "%s cannot be closed to other users; choose a directory that you own.", directory);
+          e, "%s cannot be closed to other users; make yourself its owner.", directory);
     }
   }
 
@@ -194,7 +219,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** What the partner has answered to a question; empty if it was never asked. */
   public Optional<Boolean> answer(String question) {
-    return lines(question).stream().findFirst().map(line -> line.startsWith("yes"));
+    return read(question, Answer.class).map(Answer::yes);
   }
 
   public boolean hasConsented() {
@@ -209,8 +234,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   Terms terms(boolean allowsOpenRuns) {
     Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
     boolean trustsRecipes = answer(ANY_RECIPE).orElse(false);
-    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit())
-        .allowingValidation(answer(VALIDATION).orElse(false));
+    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit());
   }
 
   /** Whether the operator may bring weights, and choose settings, without a question. */
@@ -221,24 +245,30 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Whether runs need differential privacy. Only the owners of tables are asked that. */
   public Need noise() {
-    String stored = lines(NOISE).stream().findFirst().orElse("").strip();
-    return switch (stored) {
-      case "" ->
-          storedLimit().filter(Budget.Limit::always).isPresent() ? Need.REQUIRED : Need.OPTIONAL;
-      case "yes" -> Need.REQUIRED;
-      case "no" -> Need.OPTIONAL;
-      default -> Need.UNANSWERED;
-    };
+    return storedNoise()
+        .orElseGet(
+            () ->
+                storedLimit().filter(Budget.Limit::always).isPresent()
+                    ? Need.REQUIRED
+                    : Need.OPTIONAL);
+  }
+
+  private Optional<Need> storedNoise() {
+    return read(NOISE, Noise.class).map(Noise::need).or(() -> EarlierRefusals.noise(this));
+  }
+
+  private <T> Optional<T> read(String question, Class<T> type) {
+    return UserError.reading(() -> readJson(question, type, "you are asked again"));
   }
 
   public void rememberNoise(boolean isRequired) {
-    remember(NOISE, isRequired);
+    writeJson(NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
   }
 
   /** Notes that the data are a table. Until its owner has answered, runs need noise. */
   public void openNoiseQuestion() {
-    if (lines(NOISE).isEmpty()) {
-      write(NOISE, noise() == Need.REQUIRED ? "yes\n" : "unanswered\n");
+    if (storedNoise().isEmpty()) {
+      writeJson(NOISE, new Noise(noise() == Need.REQUIRED ? Need.REQUIRED : Need.UNANSWERED));
     }
   }
 
@@ -248,14 +278,14 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   public void remember(String question, boolean answer) {
-    write(question, (answer ? "yes" : "no") + "\n");
+    writeJson(question, new Answer(answer));
   }
 
   /** Empty if the owner has been asked neither for a limit, nor whether runs need noise. */
   public Optional<Budget.Limit> limit() {
     return storedLimit()
         .map(Budget.Limit::epsilon)
-        .or(() -> Optional.of((double) NoiseTerms.USUAL_LIMIT).filter(_ -> !lines(NOISE).isEmpty()))
+        .or(() -> storedNoise().map(_ -> (double) NoiseTerms.USUAL_LIMIT))
         .map(epsilon -> new Budget.Limit(epsilon, noise() != Need.OPTIONAL));
   }
 
@@ -278,7 +308,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     if (limit.always() || !limit.isFinite()) {
       rememberNoise(limit.always());
     } else if (noise() == Need.REQUIRED) {
-      rememberNoise(true); // earlier versions kept it in the text that is replaced now
+      rememberNoise(true); // the replaced limit may have been the only place that said so
     }
     write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.USUAL_LIMIT : text) + "\n");
   }

@@ -3,14 +3,14 @@ package io.coppice.consent;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -34,33 +34,27 @@ public record PartnerSets(List<Answer> answers) {
     GONE,
     /** The owner believes that one of these keepers is honest. */
     RELY,
-    DISTRUST
+    DISTRUST,
+    /** The yes to this set was given to an older version, so the owner is asked again. */
+    EXPIRED
   }
 
   record Answer(Word word, Set<Partner> partners) {
 
-    /** Reads what {@link #toString} has written. */
-    static Answer parse(String line) {
-      String[] words = line.split(" ");
-      return new Answer(
-          Word.valueOf(words[0].toUpperCase(Locale.ROOT)),
-          Stream.of(words)
-              .skip(1)
-              .map(text -> TrustedKeysFile.parse("", text.replace(':', ' ')))
-              .map(key -> new Partner(key.getAgentId(), key.getPublicKey()))
-              .collect(Collectors.toSet()));
-    }
-
-    @Override
-    public String toString() {
-      return partners.stream()
-          .sorted(Comparator.comparing(Partner::getName))
-          .map(partner -> line(partner).replace(' ', ':'))
-          .collect(Collectors.joining(" ", word.name().toLowerCase(Locale.ROOT) + " ", ""));
+    Answer {
+      Objects.requireNonNull(word);
+      partners = Set.copyOf(partners);
     }
   }
 
-  private static String line(Partner partner) {
+  /** Reads what {@link #line} has written. */
+  static Partner partner(String line) {
+    TrustedKey key = TrustedKeysFile.parse("", line);
+    return new Partner(key.getAgentId(), key.getPublicKey());
+  }
+
+  /** Returns a partner's name and its public key in Base64, with a space between them. */
+  static String line(Partner partner) {
     return TrustedKeysFile.line(partner.getName(), Signatures.publicKey(partner.getPublicKey()));
   }
 
@@ -199,8 +193,9 @@ public record PartnerSets(List<Answer> answers) {
   public Optional<Boolean> toRun(Set<Partner> partners) {
     return answers.reversed().stream()
         .filter(answer -> answer.partners.equals(partners))
-        .filter(answer -> answer.word == Word.YES || answer.word == Word.NO)
+        .filter(answer -> Set.of(Word.YES, Word.NO, Word.EXPIRED).contains(answer.word))
         .findFirst()
+        .filter(answer -> answer.word != Word.EXPIRED)
         .map(answer -> answer.word == Word.YES);
   }
 

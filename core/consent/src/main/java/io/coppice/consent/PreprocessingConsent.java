@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -126,9 +125,9 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     Preprocessing now = Preprocessing.of(run);
     List<String> changes =
         agreed()
-            .filter(Predicate.not(Predicate.isEqual(entries.get(id(run)))))
             .flatMap(one -> one.preprocessing().stream())
             .filter(before -> before.purpose() == now.purpose())
+            .filter(before -> !digest(before).equals(digest(now)))
             .map(before -> PreprocessingText.changes(Optional.of(before), now))
             .min(Comparator.comparing(List::size))
             .orElseGet(() -> PreprocessingText.changes(Optional.empty(), now));
@@ -178,9 +177,29 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return DIRECTORY + "/" + id(run) + ".json";
   }
 
-  /** Equal for runs with the same preprocessing. Stored answers depend on it, so it must stay. */
+  /**
+   * An id depends on the log's format, but a refusal must not. So each refusal also counts under
+   * the id that its preprocessing has now, unless the owner has answered again.
+   */
+  PreprocessingConsent withRefusalsOfOtherFormats() {
+    Map<String, Agreement> all = new TreeMap<>(entries);
+    entries.forEach(
+        (id, entry) -> {
+          if (entry.answer() == Answer.NO && entry.preprocessing().isPresent()) {
+            String algorithm = id.replaceFirst("^[0-9a-f]+", "");
+            all.putIfAbsent(digest(entry.preprocessing().get()) + algorithm, entry);
+          }
+        });
+    return new PreprocessingConsent(all);
+  }
+
+  /** Equal for runs with the same preprocessing. */
   static String id(RunDefinition run) {
-    Preprocessing own = Preprocessing.of(run);
+    return digest(Preprocessing.of(run))
+        + (run.countsRawValues() ? "-" + run.algorithm().name() : "");
+  }
+
+  private static String digest(Preprocessing own) {
     ByteBuffer digest =
         ContentDigest.ofValues(
             "Reading",
@@ -189,8 +208,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
             own.networkScaling().stream()
                 .map(one -> one.factors() + " x " + one.shifts())
                 .toList());
-    return Digests.hex(digest).substring(0, 40)
-        + (run.countsRawValues() ? "-" + run.algorithm().name() : "");
+    return Digests.hex(digest).substring(0, 40);
   }
 
   /** Whether the next preprocessing that matches the schema needs no question. */

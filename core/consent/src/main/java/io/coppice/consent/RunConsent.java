@@ -4,11 +4,11 @@ import io.coppice.planner.Recipe;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.KnownNetwork;
 import java.time.LocalDate;
-import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -40,10 +40,6 @@ public record RunConsent(Map<String, Entry> entries) {
     NO_NOISE,
     /** It has other settings than Coppice's defaults. */
     SETTINGS,
-    /**
-     * It sums validation errors and may grow, and the owner's consent is older than that recipe.
-     */
-    VALIDATION,
     /** It starts from weights that only the operator vouches for. */
     WEIGHTS,
     /** An earlier run has started from fresh weights, too. Such first rounds reveal the most. */
@@ -82,8 +78,9 @@ public record RunConsent(Map<String, Entry> entries) {
    * @param day by the partner's own clock
    * @param preprocessing its id, which tells the models of a partner apart
    * @param concerns all that could matter; the owner's terms decide which do
-   * @param details the run's {@link Recipe#deviations}; with noise, its {@link TimingRisks} or the
-   *     limit that it needs
+   * @param deviations the run's {@link Recipe#deviations}; none with noise
+   * @param timingRisks the keys of the {@link TimingRisks} of a run with noise
+   * @param neededLimit the epsilon that the owner must allow, for {@link Concern#BUDGET}
    */
   record Entry(
       Answer answer,
@@ -92,10 +89,18 @@ public record RunConsent(Map<String, Entry> entries) {
       LocalDate day,
       String preprocessing,
       Set<Concern> concerns,
-      List<String> details) {
+      Map<String, String> deviations,
+      List<String> timingRisks,
+      Optional<String> neededLimit) {
+
+    Entry {
+      Stream.of(answer, run, kind, day, preprocessing, concerns, deviations, timingRisks)
+          .forEach(Objects::requireNonNull);
+    }
 
     Entry with(Answer other) {
-      return new Entry(other, run, kind, day, preprocessing, concerns, details);
+      return new Entry(
+          other, run, kind, day, preprocessing, concerns, deviations, timingRisks, neededLimit);
     }
 
     boolean isAllowed() {
@@ -105,12 +110,11 @@ public record RunConsent(Map<String, Entry> entries) {
     boolean counts(Concern concern, Terms terms) {
       return switch (concern) {
         case NO_NOISE -> terms.requiresNoise();
-        case VALIDATION -> !terms.allowsValidation();
         case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
         case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
         case BUDGET ->
             terms.limit().map(Budget.Limit::epsilon).orElse(0.0)
-                < Double.parseDouble(details.getFirst());
+                < Double.parseDouble(neededLimit.orElseThrow());
       };
     }
 
@@ -130,11 +134,8 @@ public record RunConsent(Map<String, Entry> entries) {
         others.entries.values().stream()
             .filter(one -> one.isAllowed() && one.kind != Kind.NOISY)
             .toList();
-    List<String> deviations = Recipe.deviations(run);
+    Map<String, String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
-    if (run.isSteered() && !terms.allowsValidation()) {
-      concerns.add(Concern.VALIDATION);
-    }
     // A yes to statistics is a yes to one training after them.
     boolean isAnnounced =
         Kind.of(run) == Kind.FRESH
@@ -144,19 +145,21 @@ public record RunConsent(Map<String, Entry> entries) {
     if (isAnnounced) {
       concerns.removeAll(Set.of(Concern.NO_NOISE, Concern.FRESH_START));
     }
-    Entry entry = question(run, facts.today(), concerns, deviations);
+    Entry entry = question(run, facts.today(), concerns, deviations, List.of(), Optional.empty());
     return others.with(
         run.digest(), entry.open(terms).isEmpty() ? entry.with(Answer.USUAL) : entry);
   }
 
   private static Set<Concern> concerns(
-      RunDefinition run, RunFacts.Data facts, List<String> deviations, List<Entry> allowed) {
+      RunDefinition run, RunFacts.Data facts, Map<String, String> deviations, List<Entry> allowed) {
     Kind kind = Kind.of(run);
     String preprocessing = PreprocessingConsent.id(run);
     Set<Concern> concerns = EnumSet.of(Concern.NO_NOISE);
     boolean isAgreedRecipe =
         kind == Kind.CONTINUED
-            && allowed.stream().anyMatch(earlier -> earlier.details.containsAll(deviations));
+            && allowed.stream()
+                .anyMatch(
+                    earlier -> earlier.deviations.entrySet().containsAll(deviations.entrySet()));
     if (!deviations.isEmpty() && !isAgreedRecipe) {
       concerns.add(Concern.SETTINGS);
     }
@@ -204,7 +207,7 @@ public record RunConsent(Map<String, Entry> entries) {
         && !KnownNetwork.hasPublicStart(run.definition())) {
       concerns.add(Concern.WEIGHTS);
     }
-    Entry entry = question(run, facts.today(), concerns, settings);
+    Entry entry = question(run, facts.today(), concerns, Map.of(), settings, Optional.empty());
     String key = run.digest() + NETWORK;
     return isChecked && !entry.open(terms).isEmpty() ? with(key, entry) : without(key);
   }
@@ -223,14 +226,29 @@ public record RunConsent(Map<String, Entry> entries) {
    * @param limit an epsilon as text
    */
   RunConsent wanting(RunDefinition run, String limit, LocalDate today) {
-    Entry entry = question(run, today, Set.of(Concern.BUDGET), List.of(limit));
+    Entry entry =
+        question(run, today, Set.of(Concern.BUDGET), Map.of(), List.of(), Optional.of(limit));
     return with(run.digest(), isDeclined(run) ? entry.with(Answer.NO) : entry);
   }
 
   private static Entry question(
-      RunDefinition run, LocalDate day, Set<Concern> concerns, List<String> details) {
+      RunDefinition run,
+      LocalDate day,
+      Set<Concern> concerns,
+      Map<String, String> deviations,
+      List<String> timingRisks,
+      Optional<String> neededLimit) {
     String preprocessing = PreprocessingConsent.id(run);
-    return new Entry(Answer.OPEN, run.id(), Kind.of(run), day, preprocessing, concerns, details);
+    return new Entry(
+        Answer.OPEN,
+        run.id(),
+        Kind.of(run),
+        day,
+        preprocessing,
+        concerns,
+        deviations,
+        timingRisks,
+        neededLimit);
   }
 
   /** Why the agent stays away from a run that it has seen; empty if nothing keeps it. */
@@ -241,9 +259,18 @@ public record RunConsent(Map<String, Entry> entries) {
         .orElse(List.of());
   }
 
-  /** The unusual settings; for {@link Concern#BUDGET}, the limit that the run needs. */
-  public List<String> details(RunDefinition run) {
-    return entry(run).map(Entry::details).orElse(List.of());
+  /** Returns the settings that the question about a run names, as texts for people. */
+  public List<String> unusualSettings(RunDefinition run) {
+    return entry(run)
+        .map(
+            entry ->
+                run.hasDifferentialPrivacy() ? entry.timingRisks : Recipe.texts(entry.deviations))
+        .orElse(List.of());
+  }
+
+  /** Returns the limit for epsilon that a run needs; empty unless it exceeds the budget. */
+  public Optional<String> neededLimit(RunDefinition run) {
+    return entry(run).flatMap(Entry::neededLimit);
   }
 
   /** Whether the owner has said yes to this very run. With noise, a yes covers only training. */
@@ -309,48 +336,5 @@ public record RunConsent(Map<String, Entry> entries) {
 
   private Optional<Answer> answer(RunDefinition run) {
     return entry(run).map(Entry::answer);
-  }
-
-  Stream<String> lines() {
-    return entries.entrySet().stream().map(one -> line(one.getKey(), one.getValue()));
-  }
-
-  private static String line(String digest, Entry entry) {
-    String concerns =
-        entry.concerns.stream().sorted().map(Concern::name).collect(Collectors.joining(","));
-    Stream<Object> fixed =
-        Stream.of(
-            entry.answer, entry.run, entry.kind, entry.day, digest, entry.preprocessing, concerns);
-    return Stream.concat(fixed, entry.details.stream())
-        .map(Object::toString)
-        .collect(Collectors.joining("\t"));
-  }
-
-  /**
-   * @throws IllegalArgumentException if a line is damaged
-   */
-  static RunConsent parse(List<String> lines) {
-    Map<String, Entry> entries = new LinkedHashMap<>();
-    for (String line : lines) {
-      if (!line.matches("([^\t]+\t){3}\\d{4}-\\d\\d-\\d\\d(\t[^\t]*){3,}")) {
-        throw new IllegalArgumentException("repair the line '" + line + "'.");
-      }
-      List<String> fields = List.of(line.split("\t", -1));
-      Set<Concern> concerns = EnumSet.noneOf(Concern.class);
-      Stream.of(fields.get(6).split(","))
-          .filter(name -> !name.isEmpty())
-          .forEach(name -> concerns.add(Concern.valueOf(name)));
-      entries.put(
-          fields.get(4),
-          new Entry(
-              Answer.valueOf(fields.get(0)),
-              fields.get(1),
-              Kind.valueOf(fields.get(2)),
-              LocalDate.parse(fields.get(3)),
-              fields.get(5).replaceAll(".*/|\\.txt", ""), // earlier versions named its file
-              concerns,
-              new ArrayList<>(fields.subList(7, fields.size()))));
-    }
-    return new RunConsent(entries);
   }
 }

@@ -16,8 +16,6 @@ import java.util.stream.Collectors;
  * @param allowsOpenRuns whether everybody may read single updates
  * @param trustsRecipes whether the operator may choose the settings of runs without noise, and
  *     start any number of them
- * @param allowsValidation whether runs may be {@linkplain RunDefinition#isSteered steered}. Consent
- *     from before that recipe does not cover its larger steps and further sums
  * @param definition the first digits of the digest of the only allowed run; empty for any
  * @param samples that an agent must have, and use in a round, in a private run without noise
  * @param limit empty until the owner has answered
@@ -28,7 +26,6 @@ public record Terms(
     boolean allowsOpenRuns,
     Weights weights,
     boolean trustsRecipes,
-    boolean allowsValidation,
     Optional<String> definition,
     int samples,
     Optional<Budget.Limit> limit,
@@ -86,7 +83,6 @@ public record Terms(
         allowsOpenRuns,
         weights,
         trustsRecipes,
-        trustsRecipes,
         Optional.empty(),
         DisclosureLimits.MIN_SAMPLES,
         limit,
@@ -95,28 +91,7 @@ public record Terms(
 
   public Terms with(Peers others) {
     return new Terms(
-        others,
-        allowsOpenRuns,
-        weights,
-        trustsRecipes,
-        allowsValidation,
-        definition,
-        samples,
-        limit,
-        countingRuns);
-  }
-
-  Terms allowingValidation(boolean isAllowed) {
-    return new Terms(
-        peers,
-        allowsOpenRuns,
-        weights,
-        trustsRecipes,
-        isAllowed,
-        definition,
-        samples,
-        limit,
-        countingRuns);
+        others, allowsOpenRuns, weights, trustsRecipes, definition, samples, limit, countingRuns);
   }
 
   /** Whether runs need differential privacy, unless the owner makes an exception. */

@@ -54,7 +54,6 @@ final class Clinic {
     export(IntStream.range(0, 200), 0);
     known = data().newest().labelled();
     home.openNoiseQuestion();
-    home.remember(PartnerHome.VALIDATION, true);
     Set<Partner> partners =
         LocalPartners.NAMES.stream()
             .map(name -> new Partner(name, Signatures.encode(KEY.getPublic())))

@@ -67,7 +67,6 @@ class FixedAnswersTest {
             allowsOpenRuns,
             Terms.Weights.VERIFIED,
             trustsRecipes,
-            true,
             definition,
             samples,
             Optional.of(Budget.Limit.NONE),

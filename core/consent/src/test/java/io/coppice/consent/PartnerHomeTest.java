@@ -70,13 +70,4 @@ class PartnerHomeTest {
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(home.directory())))
         .isEqualTo("rwx------");
   }
-
-  @Test
-  void anOlderDirectoryStaysUntouched() {
-    PartnerHome home = new PartnerHome("a", directory);
-    home.remember(PartnerHome.CONSENT, true);
-
-    assertThatThrownBy(home::prepare).hasMessageContaining("early development version");
-    assertThat(directory.toFile().list()).containsExactly("consent");
-  }
 }

@@ -153,7 +153,8 @@ class PersonBudgetsTest {
     train(clinic.run("first", "privacy.epsilon=7.5"));
     RunDefinition histograms = clinic.histograms("second-statistics", QUARTER);
     assertThat(clinic.decide(histograms)).isInstanceOf(ConsentDecision.Ask.class);
-    clinic.home.rememberLimit(clinic.consent().state().runs().details(histograms).getFirst());
+    clinic.home.rememberLimit(
+        clinic.consent().state().runs().neededLimit(histograms).orElseThrow());
     clinic.decide(histograms).enforce();
     send(histograms, 0, 1).enforce();
     TrainingRun training = clinic.plan(Clinic.given(QUARTER)).definition();

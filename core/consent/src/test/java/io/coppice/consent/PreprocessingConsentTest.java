@@ -447,46 +447,25 @@ class PreprocessingConsentTest {
                     "treated as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
   }
 
-  /** The name that commit c3ff7bd9 gives to the file of {@link #USUAL}. */
-  private static final String OLD_FILE = "readings/a6619d8f7523d9c3528889589dce29eda8f37b9b.txt";
-
-  @ParameterizedTest
-  @CsvSource({
-    "first, joins",
-    "yes, joins",
-    "no, CONSENT",
-    "open, UNANSWERED",
-    "only_with_noise, UNANSWERED",
-    "garbage, CONSENT"
-  })
-  void anOldAnswerStaysAndLeavesNoFirstDay(String old, String answer) throws IOException {
+  @Test
+  void aDamagedAnswerLeavesNoFirstDay() throws IOException {
     home("a").subdirectory("readings");
-    home("a").write(OLD_FILE, "Your answer.", Stream.of(old, "any words"));
+    home("a").write(PreprocessingConsent.file(run(USUAL)), "garbage");
     Site site = partner("a", rows(100, 30));
-
     assertThat(answer(site, run(withMean(51)))).isEqualTo("UNANSWERED");
-    assertThat(answer(site, run(USUAL))).isEqualTo(answer);
-    assertThat(home("a").file(OLD_FILE)).doesNotExist();
-    assertThat(answer(site, run(USUAL))).as("from JSON").isEqualTo(answer);
+    assertThat(answer(site, run(USUAL))).isEqualTo("CONSENT");
     assertThat(answer(site, run(withMean(52)))).isEqualTo("UNANSWERED");
   }
 
   @Test
-  void aFreshYesToStatisticsCoversOnePreprocessingDespiteAnOldAnswer() throws IOException {
+  void aFreshYesToStatisticsCoversOnePreprocessingDespiteADamagedAnswer() throws IOException {
     home("a").subdirectory("readings");
-    home("a").write(PreprocessingConsent.file(statistics()).replace(".json", ".txt"), "open");
+    home("a").write(PreprocessingConsent.file(statistics()), "garbage");
     new ConsentPolicy(home("a")).remember(statistics(), true);
     Site site = counted(rows(100, 30));
 
     assertThat(steered(site, USUAL)).isEqualTo("joins");
     assertThat(steered(site, withMean(51))).isEqualTo("UNANSWERED");
-  }
-
-  @Test
-  void anOldYesToStatisticsMayBeUsedUp() throws IOException {
-    home("a").subdirectory("readings");
-    home("a").write(PreprocessingConsent.file(statistics()).replace(".json", ".txt"), "yes");
-    assertThat(steered(counted(rows(100, 30)), USUAL)).isEqualTo("UNANSWERED");
   }
 
   @ParameterizedTest

@@ -17,10 +17,8 @@ import io.coppice.run.relay.NoiseTerms;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -72,11 +70,11 @@ class RunConsentTest {
   }
 
   @Test
-  void anEarlierDemandForNoiseSurvivesANewLimit(@TempDir Path directory) {
-    PartnerHome old = new PartnerHome("a", directory);
-    old.write("max-epsilon", "8 always\n");
-    old.rememberLimit("12");
-    assertThat(old.limit()).contains(new Budget.Limit(12, true));
+  void aDemandForNoiseSurvivesANewLimit(@TempDir Path directory) {
+    PartnerHome home = new PartnerHome("a", directory);
+    home.rememberLimit("8 always");
+    home.rememberLimit("12");
+    assertThat(home.limit()).contains(new Budget.Limit(12, true));
   }
 
   @ParameterizedTest
@@ -100,51 +98,14 @@ class RunConsentTest {
     clinic.home.rememberNoise(false);
     RunDefinition probe = clinic.run("probe", setting);
     assertThat(question(probe)).containsExactly(SETTINGS);
-    assertThat(clinic.consent().state().runs().details(probe)).contains(setting.replace('=', ' '));
+    assertThat(clinic.consent().state().runs().unusualSettings(probe))
+        .contains(setting.replace('=', ' '));
 
     clinic.consent().rememberRun(probe, false);
     assertThat(clinic.decide(probe).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.CONSENT);
     assertThat(clinic.consent().hasAgreedTo(probe)).isFalse();
     agree(probe);
-  }
-
-  @Test
-  void earlierConsentDoesNotCoverValidation() throws IOException {
-    Files.delete(clinic.home.file(PartnerHome.VALIDATION));
-    clinic.home.rememberNoise(false);
-    clinic.home.rememberTrust(true);
-    RunDefinition old = clinic.run("old", "model.network=tabular");
-    assertThat(question(old)).isEmpty();
-    assertThat(question(clinic.next("old-2", old))).isEmpty();
-    RunDefinition fresh = clinic.run("fresh");
-    assertThat(question(fresh)).containsExactly(RunConsent.Concern.VALIDATION);
-    agree(fresh);
-    assertThat(question(clinic.next("fresh-2", fresh))).isEmpty();
-  }
-
-  @Test
-  void aServiceNeedsAnOptionForValidation() {
-    RunDefinition run = clinic.run("fresh");
-    Terms terms =
-        new Terms(
-            new Terms.Listed(run.partners(), 3, List.of()),
-            false,
-            Terms.Weights.VERIFIED,
-            false,
-            Optional.empty());
-    assertThat(
-            ConsentPolicy.of(terms)
-                .decide(run, RunFacts.Start.UNCHECKED)
-                .objection()
-                .orElseThrow()
-                .sentence())
-        .contains("128 neurons", "--allow-validation");
-    assertThat(
-            ConsentPolicy.of(terms.allowingValidation(true))
-                .decide(run, RunFacts.Start.UNCHECKED)
-                .objection())
-        .isEmpty();
   }
 
   @Test
@@ -226,7 +187,7 @@ class RunConsentTest {
     assertThat(question(clinic.run("first", "privacy.epsilon=8"))).isEmpty();
     RunDefinition second = clinic.run("second", "privacy.epsilon=8");
     assertThat(question(second)).containsExactly(BUDGET);
-    assertThat(clinic.consent().state().runs().details(second)).containsExactly("12.3");
+    assertThat(clinic.consent().state().runs().neededLimit(second)).contains("12.3");
     clinic.consent().rememberRun(second, false);
     assertThat(clinic.decide(second).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.BUDGET);
@@ -237,9 +198,9 @@ class RunConsentTest {
 
   @Test
   void aDamagedFileAllowsNothing() {
-    clinic.home.write("recipes.txt", "YES\tprobe\n");
+    clinic.home.write("recipes.json", "{\"entries\": {\"probe\": \"YES\"}}");
     assertThatThrownBy(() -> clinic.decide(clinic.run("probe")))
-        .hasMessageContaining("recipes.txt is damaged");
+        .hasMessageContaining("recipes.json is damaged");
   }
 
   private RunDefinition noisy(String id, Consumer<TrainingRun> change) {

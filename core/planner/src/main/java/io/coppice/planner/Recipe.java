@@ -20,7 +20,9 @@ import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -34,30 +36,35 @@ public final class Recipe {
   private Recipe() {}
 
   /**
-   * The settings that {@code run start} would not choose by itself for such data, each as a text
-   * like {@code training.batch 5000}. None for statistics, which have no settings.
+   * The settings that {@code run start} would not choose by itself for such data, as values by key.
+   * None for statistics, which have no settings.
    *
    * @param run private, and without differential privacy
    */
-  public static List<String> deviations(RunDefinition run) {
+  public static Map<String, String> deviations(RunDefinition run) {
     if (run.countsRawValues()) {
-      return List.of();
+      return Map.of();
     }
     TrainingRun definition = run.definition();
     List<Choice<?>> chosen = choices(run);
-    List<String> found = new ArrayList<>();
+    Map<String, String> found = new LinkedHashMap<>();
     for (Setting<?> setting : Settings.ALL) {
       Optional<String> value = setting.text(definition).filter(_ -> includes(setting));
       if (value.isPresent() && !isDefault(run, setting, chosen)) {
-        found.add(setting.key() + " " + value.get());
+        found.put(setting.key(), value.get());
       }
     }
-    found.addAll(fineRamps(run.dataSpec()));
+    found.putAll(fineRamps(run.dataSpec()));
     return found;
   }
 
+  /** Returns each deviation as a text for people, such as {@code training.batch 5000}. */
+  public static List<String> texts(Map<String, String> deviations) {
+    return deviations.entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
+  }
+
   /** Each ramp gets weights of its own, so finer ones split a sum into smaller groups of people. */
-  private static List<String> fineRamps(DataSpec spec) {
+  private static Map<String, String> fineRamps(DataSpec spec) {
     int[] ramps =
         spec.columns().stream()
             .flatMap(
@@ -67,8 +74,8 @@ public final class Recipe {
     int most = Arrays.stream(ramps).max().orElse(0);
     // Frequent values get knots of their own, so the defaults may exceed their limit a little.
     return most > 0 && most > 2 * PiecewiseLinearEncoding.mostRamps(Long.MAX_VALUE, ramps.length)
-        ? List.of("data.columns with " + most + " ramps")
-        : List.of();
+        ? Map.of("data.columns.ramps", String.valueOf(most))
+        : Map.of();
   }
 
   /** The defaults that replace those of {@link Settings}. A setting may have several. */

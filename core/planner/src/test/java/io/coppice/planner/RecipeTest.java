@@ -1,6 +1,7 @@
 package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.entry;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -80,7 +81,7 @@ class RecipeTest {
     assertNoDeviation(given());
     assertNoDeviation(given().set("model.input=[3,32,32]"));
     assertThat(Recipe.deviations(define(given().set("model.network=mlp"))))
-        .containsExactly("model.network mlp");
+        .containsExactly(entry("model.network", "mlp"));
   }
 
   @Test
@@ -90,13 +91,13 @@ class RecipeTest {
     assertThat(
             Recipe.deviations(
                 define(given().set("model.network=mlp").set("model.input=[3,8,512]"))))
-        .containsExactly("model.network mlp");
+        .containsExactly(entry("model.network", "mlp"));
 
     String column =
         "data.columns=[{name: age, kind: number, ramps: {knots: %s, means: %s, deviation: 9}}]"
             .formatted(
                 IntStream.rangeClosed(0, 100).boxed().toList(), Collections.nCopies(100, 0.5));
     assertThat(Recipe.deviations(define(given().set("data.classes=[a, b]").set(column))))
-        .contains("data.columns with 100 ramps");
+        .containsEntry("data.columns.ramps", "100");
   }
 }

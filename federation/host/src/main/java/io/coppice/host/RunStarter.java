@@ -418,7 +418,7 @@ public final class RunStarter {
 
   private void tellOfNoNoise(RunDefinition run) {
     out.println(PrivacyGuarantee.WITHOUT_NOISE);
-    List<String> deviations = Recipe.deviations(run);
+    List<String> deviations = Recipe.texts(Recipe.deviations(run));
     if (coalition.isPresent() && !deviations.isEmpty()) {
       out.printf(
           "Owners may be asked first, because these settings are not the defaults: %s.%n",

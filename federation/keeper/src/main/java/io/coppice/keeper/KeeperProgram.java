@@ -71,7 +71,6 @@ public final class KeeperProgram extends Program {
             false,
             Terms.Weights.VERIFIED,
             false,
-            consent.allowsValidation(),
             consent.read(),
             DisclosureLimits.MIN_SAMPLES,
             Optional.empty(),

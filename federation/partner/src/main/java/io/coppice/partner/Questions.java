@@ -101,7 +101,6 @@ final class Questions {
         throw UserError.failed("Without your consent, nothing happens. No data were sent.");
       }
       agree(partners, former);
-      home.remember(PartnerHome.VALIDATION, !hasTrainer);
       home.remember(PartnerHome.CONSENT, true);
     }
     if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
@@ -242,14 +241,13 @@ final class Questions {
         state.runs().concerns(run, state.terms()).contains(RunConsent.Concern.WEIGHTS);
     askOnce(
         List.of(Subject.NETWORK, run.digest()),
-        new Question.Network(run.id(), isUnverified, state.runs().details(run)),
+        new Question.Network(run.id(), isUnverified, state.runs().unusualSettings(run)),
         yes -> consent.rememberRun(run, yes));
   }
 
   private void askRun(RunDefinition run) {
     ConsentState state = consent.state();
     List<?> subject = List.of(Subject.RUN, run.digest());
-    List<String> details = state.runs().details(run);
     if (!run.hasDifferentialPrivacy()) {
       askOnce(
           subject,
@@ -257,12 +255,13 @@ final class Questions {
               run.id(),
               run.countsRawValues(),
               state.runs().concerns(run, state.terms()),
-              details,
+              state.runs().unusualSettings(run),
               Optional.of(preprocessing(run)).filter(_ -> state.preprocessing().needsYes(run))),
           yes -> consent.rememberRun(run, yes));
       return;
     }
-    double needed = Double.parseDouble(details.getFirst());
+    String neededLimit = state.runs().neededLimit(run).orElseThrow();
+    double needed = Double.parseDouble(neededLimit);
     askOnce(
         List.of(subject, needed),
         new Question.Limit(run.id(), limit(), needed),
@@ -270,7 +269,7 @@ final class Questions {
           if (!yes) {
             consent.rememberRun(run, false);
           } else if (limit() < needed) { // unless another terminal has allowed more
-            home.rememberLimit(details.getFirst());
+            home.rememberLimit(neededLimit);
           }
         });
   }

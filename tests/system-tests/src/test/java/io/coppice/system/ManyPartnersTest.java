@@ -3,7 +3,9 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
+import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerSets;
 import io.coppice.console.CommandRun;
 import io.coppice.console.join.TerminalApprover;
 import io.coppice.data.Dataset;
@@ -16,9 +18,10 @@ import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.Invitation;
 import io.coppice.schemas.Digests;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -29,10 +32,12 @@ import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -81,7 +86,7 @@ class ManyPartnersTest {
 
   /** The owners have compared their words, which take long to compute. */
   private void invite(int count) throws IOException {
-    StringBuilder set = new StringBuilder("yes");
+    Set<Partner> set = new HashSet<>();
     for (int p = 0; p < count; p++) {
       String name = "p%02d".formatted(p);
       PartnerHome home = new PartnerHome(name, Files.createDirectory(directory.resolve(name)));
@@ -89,11 +94,10 @@ class ManyPartnersTest {
       home.connect(invitation, home.member(invitation, Optional.empty()));
       members.add(new Member(home, new StringWriter()));
 
-      set.append(' ').append(TrustedKeysFile.line(name, home.key().getPublic()).replace(' ', ':'));
+      set.add(new Partner(name, Signatures.encode(home.key().getPublic())));
     }
     for (Member member : members) {
-      Files.writeString(member.home.file("sets.txt"), set);
-      member.home.remember(PartnerHome.VALIDATION, true);
+      new ConsentPolicy(member.home).remember(PartnerSets.Word.YES, set);
       member.home.remember(PartnerHome.CONSENT, true);
       member.home.remember(PartnerHome.ANY_RECIPE, true); // the runs are short
       member.home.rememberNoise(false);

@@ -270,7 +270,7 @@ class PythonPartnersTest {
     assertThat(cluster.log(run).closed()).isEmpty();
     // As if 'coppice join' had answered in another terminal.
     WholeFile.writeSecret(
-        directory.resolve("d/d/sets.txt"), Files.readAllBytes(directory.resolve("a/a/sets.txt")));
+        directory.resolve("d/d/sets.json"), Files.readAllBytes(directory.resolve("a/a/sets.json")));
     cluster.await(run, "the run is complete", RunLog::isComplete);
     kill(keeper);
     finish(run);
@@ -354,7 +354,8 @@ class PythonPartnersTest {
     // 'coppice join' takes over the answers that a script has got.
     cluster.await("north has answered", () -> output("north").contains("takes part"));
     for (String file :
-        List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK, PartnerHome.ANY_RECIPE)) {
+        List.of(
+            "sets.json", PartnerHome.CONSENT, PartnerHome.ANY_NETWORK, PartnerHome.ANY_RECIPE)) {
       Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
     }
     List<String> join =

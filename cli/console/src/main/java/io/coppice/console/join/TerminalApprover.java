@@ -85,10 +85,6 @@ public final class TerminalApprover implements Approver {
               + ".\n    With a wide network or a large batch, one sum can show most rows. Ask the operator why.";
       case WEIGHTS ->
           "The operator supplies its initial weights. Crafted ones can make a sum show single samples.";
-      case VALIDATION ->
-          "Your earlier consent does not cover its recipe, which by default has\n    "
-              + Steering.LIMITS
-              + ".\n    It also sums the model's error on rows that you hold out. A yes allows this recipe from now on.";
       case FRESH_START ->
           "It starts from fresh weights again. Each such start reveals more about the same data.";
       case BURST ->

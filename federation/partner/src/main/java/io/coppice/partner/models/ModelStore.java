@@ -65,7 +65,7 @@ public record ModelStore(PartnerHome home) {
 
   private static boolean isHome(Path directory) {
     return Files.exists(directory.resolve(PartnerHome.INVITATION))
-        && Files.exists(directory.resolve(PartnerHome.CONSENT));
+        && Files.exists(directory.resolve(PartnerHome.PROPERTIES));
   }
 
   private static ModelStore in(Path home) {

@@ -31,7 +31,6 @@ public final class ScriptPartner {
     invitation = Path.of(options.text("invitation").orElseThrow());
     String name = Invitation.read(invitation).partner();
     home = new PartnerHome(name, Path.of(options.text("directory").orElse(name)));
-    home.checkVersion();
   }
 
   public PartnerHome home() {

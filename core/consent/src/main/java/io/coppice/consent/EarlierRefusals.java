@@ -1,0 +1,73 @@
+package io.coppice.consent;
+
+import io.coppice.consent.PartnerSets.Word;
+import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.schemas.Partner;
+import java.time.LocalDate;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Reads what protects an owner from the text files that directories had before their JSON files.
+ * Refusals must survive every change of format. Consents are not taken over, but asked again.
+ */
+final class EarlierRefusals {
+
+  private EarlierRefusals() {}
+
+  /** Unless the owner has waived differential privacy, runs still need it. */
+  static Optional<Need> noise(PartnerHome home) {
+    return home.lines("noise").stream()
+        .map(String::strip)
+        .filter(answer -> !answer.equals("no"))
+        .map(answer -> answer.equals("yes") ? Need.REQUIRED : Need.UNANSWERED)
+        .findFirst();
+  }
+
+  /** A yes expires, but stays in the list, because it tells which keys it has replaced. */
+  static PartnerSets sets(PartnerHome home) {
+    PartnerSets sets = new PartnerSets(List.of());
+    for (String line : home.lines("sets.txt")) {
+      String[] words = line.split(" ");
+      Word word = Word.valueOf(words[0].toUpperCase(Locale.ROOT));
+      Set<Partner> partners =
+          Stream.of(words)
+              .skip(1)
+              .map(key -> PartnerSets.partner(key.replace(':', ' ')))
+              .collect(Collectors.toSet());
+      sets =
+          switch (word) {
+            case RELY -> sets;
+            case YES -> sets.with(word, partners).with(Word.EXPIRED, partners);
+            default -> sets.with(word, partners);
+          };
+    }
+    return sets;
+  }
+
+  /** After any decision about a run without noise, the next fresh start needs the owner's yes. */
+  static RunConsent runs(PartnerHome home) {
+    String decided = "(YES|NO|USUAL)\t\\S+\t(FRESH|CONTINUED)\t.*";
+    if (home.lines("recipes.txt").stream().noneMatch(line -> line.matches(decided))) {
+      return RunConsent.EMPTY;
+    }
+    return new RunConsent(
+        Map.of(
+            "recipes.txt",
+            new RunConsent.Entry(
+                RunConsent.Answer.USUAL,
+                "",
+                RunConsent.Kind.FRESH,
+                LocalDate.EPOCH,
+                "",
+                Set.of(),
+                Map.of(),
+                List.of(),
+                Optional.empty())));
+  }
+}
