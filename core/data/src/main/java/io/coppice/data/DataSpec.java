@@ -2,7 +2,6 @@ package io.coppice.data;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import com.fasterxml.jackson.annotation.JsonAlias;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -58,8 +57,8 @@ public record DataSpec(
     List<String> ignored,
     List<Double> means,
     List<Double> deviations,
-    @JsonProperty("left-out") @JsonAlias("leftOut") Double leftOut,
-    @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
+    @JsonProperty("left-out") Double leftOut,
+    Optional<ImageFormat> pictures,
     Optional<Target> target,
     @JsonProperty("label-gaps") List<String> labelGaps) {
 

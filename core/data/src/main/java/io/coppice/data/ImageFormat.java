@@ -1,9 +1,7 @@
 package io.coppice.data;
 
-import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
-import java.util.Locale;
 
 /**
  * What agents make of all images.
@@ -26,7 +24,6 @@ public record ImageFormat(List<Integer> size, Colours colours, ImageFit fit) {
   /**
    * @throws IllegalArgumentException if the size is not two numbers above 0
    */
-  @JsonCreator
   public ImageFormat {
     size = size == null ? List.of() : List.copyOf(size);
     colours = colours == null ? Colours.RGB : colours;
@@ -35,12 +32,6 @@ public record ImageFormat(List<Integer> size, Colours colours, ImageFit fit) {
       throw new IllegalArgumentException(
           "The size of images is " + size + "; it must be height and width, such as [64, 64].");
     }
-  }
-
-  /** Reads the form of earlier versions. */
-  @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
-  static ImageFormat of(String fit) {
-    return new ImageFormat(List.of(), null, ImageFit.valueOf(fit.toUpperCase(Locale.ROOT)));
   }
 
   /** Channels of images in these colours. */

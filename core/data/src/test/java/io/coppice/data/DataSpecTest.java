@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -38,13 +37,5 @@ class DataSpecTest {
     assertThat(DataSpec.read(table.toJson())).isEqualTo(table);
     DataSpec price = DataSpec.ofClasses(List.of()).predicting(new Target(5, 2, "EUR"));
     assertThat(DataSpec.read(price.toJson())).isEqualTo(price);
-  }
-
-  @Test
-  void readsTheNamesOfEarlierVersions() throws IOException {
-    String json = "{\"classes\": [\"a\", \"b\"], \"leftOut\": 0.1, \"pictureFit\": \"PAD\"}";
-    DataSpec images = DataSpec.read(new ObjectMapper().readTree(json));
-    assertThat(images.leftOut()).isEqualTo(0.1);
-    assertThat(images.imageFit()).isEqualTo(ImageFit.PAD);
   }
 }

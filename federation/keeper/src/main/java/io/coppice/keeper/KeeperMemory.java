@@ -12,9 +12,6 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyPair;
-import java.security.KeyPairGenerator;
-import java.security.SecureRandom;
-import java.security.spec.NamedParameterSpec;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.Base64;
@@ -39,9 +36,6 @@ final class KeeperMemory {
   private int round;
   private ByteBuffer answered;
 
-  /** Whether the Python package wrote the file, when it still had a keeper of its own. */
-  private boolean isFromPython;
-
   private KeeperMemory(Path file, RunKeys keys, int round, ByteBuffer answered) {
     this.file = file;
     this.keys = keys;
@@ -60,14 +54,12 @@ final class KeeperMemory {
         String[] words = line.split(" ");
         lines.put(words[0], words);
       }
-      KeeperMemory memory =
+      return Optional.of(
           new KeeperMemory(
               file,
               new RunKeys(pair("X25519", lines.get(X25519)), pair("ML-KEM", lines.get(ML_KEM))),
               Integer.parseInt(lines.get(ANSWERED)[1]),
-              ByteBuffer.wrap(HexFormat.of().parseHex(lines.get(ANSWERED)[2])));
-      memory.isFromPython = lines.get(ML_KEM).length == 2;
-      return Optional.of(memory);
+              ByteBuffer.wrap(HexFormat.of().parseHex(lines.get(ANSWERED)[2]))));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (GeneralSecurityException | RuntimeException e) {
@@ -79,33 +71,9 @@ final class KeeperMemory {
   private static KeyPair pair(String algorithm, String[] line) throws GeneralSecurityException {
     KeyFactory factory = KeyFactory.getInstance(algorithm);
     Base64.Decoder base64 = Base64.getDecoder();
-    if (line.length == 2) {
-      return fromSeed(algorithm, base64.decode(line[1]));
-    }
     return new KeyPair(
         factory.generatePublic(new X509EncodedKeySpec(base64.decode(line[2]))),
         factory.generatePrivate(new PKCS8EncodedKeySpec(base64.decode(line[1]))));
-  }
-
-  /** Python stored only the seed of a key. Java takes a seed only as a source of randomness. */
-  private static KeyPair fromSeed(String algorithm, byte[] pkcs8) throws GeneralSecurityException {
-    boolean isX25519 = algorithm.equals("X25519");
-    ByteBuffer seed = ByteBuffer.wrap(pkcs8).position(pkcs8.length - (isX25519 ? 32 : 64));
-    KeyPairGenerator generator = KeyPairGenerator.getInstance(algorithm);
-    generator.initialize(
-        isX25519 ? NamedParameterSpec.X25519 : NamedParameterSpec.ML_KEM_768,
-        new SecureRandom() {
-          @Override
-          public void nextBytes(byte[] bytes) {
-            seed.get(bytes);
-          }
-        });
-    return generator.generateKeyPair();
-  }
-
-  /** Whether a round was answered with other noise than this keeper would draw. */
-  boolean hadOtherNoise(int ofRound) {
-    return isFromPython && ofRound == round;
   }
 
   /** New keys for a run, written to disk. */
@@ -146,7 +114,6 @@ final class KeeperMemory {
     }
     round = ofRound;
     answered = list;
-    isFromPython = false;
     write();
   }
 

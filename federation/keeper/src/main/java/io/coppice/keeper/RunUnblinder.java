@@ -283,14 +283,6 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     if (question.isPresent()) {
       return;
     }
-    if (run.hasDifferentialPrivacy() && memory.hadOtherNoise(named.getRound())) {
-      // The mean of two answers would have less noise.
-      LOG.warn(
-          "round {} was answered before the upgrade; if it never closes, start a new run",
-          named.getRound());
-      due = null;
-      return;
-    }
     if (submissions == null) {
       submissions = new Submissions(log, run, opened.getOpenedAt().toEpochMilli(), this::ignored);
     }

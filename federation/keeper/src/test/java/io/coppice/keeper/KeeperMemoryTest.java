@@ -3,15 +3,10 @@ package io.coppice.keeper;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Digests;
-import io.coppice.schemas.Signatures;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -79,31 +74,5 @@ class KeeperMemoryTest {
     assertThat(directory.toFile().listFiles()).singleElement().matches(mark -> mark.length() == 0);
     assertThat(KeeperMemory.hasEnded(file)).isTrue();
     assertThat(KeeperMemory.read(file)).isEmpty();
-  }
-
-  /** The Python package of b26cec5a wrote this file, and published keys with these digests. */
-  @Test
-  void memoryOfAPythonKeeperContinues() throws IOException {
-    Files.writeString(
-        file,
-        """
-        x25519 MC4CAQAwBQYDK2VuBCIEIMifgjl1ptcDkCERlWSzpIvD/u1IEmF5GIHcCe9G5PJc
-        ml-kem MFQCAQAwCwYJYIZIAWUDBAQCBEKAQL1z5b3gRej+FEqpAokb8kQgNAP2VpDFnp7Vq3DcOlXhyK85HRdSVL95yOmMgHlkAe1X5LnrSbILGNxJ/l7CY/0=
-        answered 3 0102
-        """);
-    KeeperMemory memory = KeeperMemory.read(file).orElseThrow();
-    assertThat(memory.allows(3, OTHER_LIST)).isFalse();
-    assertThat(memory.hadOtherNoise(3)).isTrue();
-
-    memory.remember(4, LIST);
-
-    assertThat(memory.hadOtherNoise(4)).isFalse();
-    RunKeys keys = KeeperMemory.read(file).orElseThrow().keys();
-    assertThat(Stream.of(keys.x25519(), keys.mlKem()))
-        .map(
-            pair ->
-                Digests.hex(ContentDigest.ofBytes(Signatures.encode(pair.getPublic())))
-                    .substring(0, 16))
-        .containsExactly("e45b494ecb2a3bbd", "34361729433cdfd6");
   }
 }

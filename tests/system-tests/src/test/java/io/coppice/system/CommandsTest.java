@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Writes commands to logs, including logs from before there were commands. */
+/** Writes commands to logs, also to one that lacks their topic. */
 @Tag("slow")
 @ExtendWith(SharedCluster.class)
 class CommandsTest {

@@ -237,21 +237,6 @@ class OnnxFileTest {
         .hasMessageEndingWith("The metadata coppice.data is broken: it is not JSON.");
   }
 
-  @Test
-  void readsTablesOfEarlierVersions() {
-    DataSpec data =
-        OnnxNetwork.preparation(Path.of("src/test/resources/export/table-0.1.0.onnx"))
-            .orElseThrow();
-    assertThat(data.label()).contains("finding");
-    assertThat(data.classes()).containsExactly("healthy", "ill");
-    assertThat(data.leftOut()).isEqualTo(0.05);
-    assertThat(data.columns())
-        .containsExactly(
-            new Feature.Number("age", 49.05, 18.405, OptionalDouble.empty()),
-            new Feature.Category("work", List.of("field", "home", "office")),
-            new Feature.Number("pressure", 130.94, 23.19, OptionalDouble.empty()));
-  }
-
   /** The same cells give the same class here, in ONNX Runtime, and after another import. */
   @ParameterizedTest
   @CsvSource({

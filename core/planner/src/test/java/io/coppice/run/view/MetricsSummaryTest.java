@@ -166,7 +166,7 @@ class MetricsSummaryTest {
   }
 
   @Test
-  void olderRecordsOnlyHaveAccuracy() {
+  void recordsWithoutAnswersOnlyHaveAccuracy() {
     RoundEvaluated old = new RoundEvaluated(3, "evaluator", 10, 0.9, 0.25, 1.0, 0.1, null);
     MetricsSummary verdict = new MetricsSummary(CLASSES, old);
     assertThat(verdict).hasToString("accuracy 0.9000, loss 0.2500");

@@ -62,7 +62,7 @@ public final class EvaluationRecords {
   }
 
   /**
-   * The answers in a record; empty in older ones.
+   * The answers in a record; empty for an agent's own data in a private run.
    *
    * @throws IllegalArgumentException if they are not possible
    */

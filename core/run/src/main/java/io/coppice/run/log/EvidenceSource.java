@@ -18,7 +18,7 @@ public interface EvidenceSource extends AutoCloseable {
   /** All runs, oldest first. */
   List<RunDefinition> runs();
 
-  /** Number of partitions of a topic; 0 if the log is older than the topic. */
+  /** Number of partitions of a topic; 0 if the source lacks it. */
   int partitions(Topic topic);
 
   /** Reads a run's records in a partition from the beginning. */

@@ -159,7 +159,7 @@ public final class DataSettings {
     return text(Collections.nCopies(run.getArchitecture().getInputShape().getFirst(), value));
   }
 
-  /** Definitions of earlier versions may lack the whole group. */
+  /** A definition may lack the whole group. */
   private static DataDefinition data(TrainingRun run) {
     return run.getData() == null ? NONE : run.getData();
   }

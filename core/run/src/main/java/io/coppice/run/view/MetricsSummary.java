@@ -56,7 +56,7 @@ public final class MetricsSummary {
   private final RunDefinition run;
   private final RoundEvaluated evaluated;
 
-  /** Null in older records. */
+  /** Null if the record has none. */
   private final Metrics answers;
 
   /** Null until a name is needed. */

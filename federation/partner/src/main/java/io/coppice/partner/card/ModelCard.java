@@ -182,11 +182,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       Path real = file.toRealPath(); // a link may change between the two files
       if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
           && json.path("sha256").asText().equals(digest(real))) {
-        ModelCard card = new ModelCard(OnnxFile.read(real), json, Optional.empty());
-        return json.has("answer")
-            ? card
-            : card.unverified(
-                "Its card is from an earlier version, whose answers may have differed.");
+        return new ModelCard(OnnxFile.read(real), json, Optional.empty());
       }
       return of(OnnxFile.read(file))
           .warn(
@@ -229,16 +225,12 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   public ModelCard warn(Diagnostic warning) {
-    ArrayNode codes = json.withArrayProperty("warningCodes");
-    while (codes.size() < json.path("warnings").size()) { // older cards have only texts
-      codes.add("other");
-    }
-    codes.add(warning.code());
+    json.withArrayProperty("warningCodes").add(warning.code());
     json.withArray("warnings").add(warning.text());
     return this;
   }
 
-  /** The digest of the run's definition; empty on the cards of earlier versions. */
+  /** The digest of the run's definition; empty if the card names none. */
   public Optional<String> definition() {
     return Optional.of(json.path("definition").asText()).filter(hex -> hex.matches("[0-9a-f]{64}"));
   }

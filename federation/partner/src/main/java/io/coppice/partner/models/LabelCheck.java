@@ -147,7 +147,7 @@ public final class LabelCheck {
     }
     return IntStream.range(0, classes.size())
         .filter(c -> Math.min(own.samples().get(c), common.samples().get(c)) >= MIN_OF_CLASS)
-        // A rare class is seldom the most probable one, but older logs have its weighted recall.
+        // A rare class is seldom the most probable one, so its recall says little.
         .filter(c -> common.rare().stream().noneMatch(rare -> rare == c))
         .filter(c -> own.recall(c).orElseThrow() <= LOW_RECALL)
         .filter(c -> common.recall(c).orElseThrow() >= GOOD_RECALL)

@@ -160,18 +160,6 @@ class ModelCardTest {
   }
 
   @Test
-  void theCardOfAnEarlierVersionCountsAsUnverified() throws IOException {
-    Path file = directory.resolve("m.onnx");
-    ModelCard card = weighted();
-    card.json().remove("answer");
-    card.write(file);
-
-    assertThat(ModelCard.read(file).warnings())
-        .extracting(Diagnostic::code)
-        .containsExactly("unverified-origin");
-  }
-
-  @Test
   void aCardTellsTheAgeOfItsOwnModelOnly() throws IOException {
     Path file = directory.resolve("m.onnx");
     ModelCard card = card(1);

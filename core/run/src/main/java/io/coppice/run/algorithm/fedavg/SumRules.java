@@ -13,9 +13,8 @@ import java.util.List;
 
 /**
  * Settings with which even an honest operator's sums would show single samples. Every agent and
- * keeper refuses them in a private run without noise. An audit does not: earlier versions did not
- * have these rules. They stop no hostile operator; owners decide about each run that differs from
- * the defaults.
+ * keeper refuses them in a private run without noise. An audit does not check them. They stop no
+ * hostile operator; owners decide about each run that differs from the defaults.
  */
 final class SumRules {
 
