@@ -418,7 +418,7 @@ public final class RunStarter {
 
   private void tellOfNoNoise(RunDefinition run) {
     out.println(PrivacyGuarantee.WITHOUT_NOISE);
-    List<String> deviations = Recipe.deviations(run);
+    List<String> deviations = Recipe.texts(Recipe.deviations(run));
     if (coalition.isPresent() && !deviations.isEmpty()) {
       out.printf(
           "Owners may be asked first, because these settings are not the defaults: %s.%n",
@@ -446,7 +446,7 @@ public final class RunStarter {
           existing.id());
     }
     Failures.throwIf(
-        SettingsText.difference(existing.definition(), run, given::has),
+        SettingsText.difference(existing.definition(), run),
         difference ->
             UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }
