@@ -63,7 +63,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** The task of the run's partition, one of 4. The shards are in 2 partitions. */
 class RoundCoordinatorTest {
 
-  private static final String RUN = "run-a";
+  /** With this id, shard 0 is in partition 0. */
+  private static final String RUN = "run-f";
+
   private static final int RUN_PARTITIONS = 4;
   private static final int OWN = LogKeys.runPartition(RUN, RUN_PARTITIONS);
   private static final Sizing PARTITIONS = new Sizing(2, RUN_PARTITIONS, Optional.empty());

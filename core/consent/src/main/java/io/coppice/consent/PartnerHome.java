@@ -76,7 +76,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
       #   coppice run list --command-config %s
       """;
 
-  private static final ObjectMapper JSON =
+  static final ObjectMapper JSON =
       new ObjectMapper()
           .registerModule(new Jdk8Module())
           .registerModule(asText(LocalDate.class, LocalDate::toString, LocalDate::parse))

@@ -226,19 +226,20 @@ class ConsentSimulationTest {
 
     /** Only what the partner has written as text survives. */
     private void restart() {
-      var answers =
-          state.sets().answers().stream()
-              .map(answer -> PartnerSets.Answer.parse(answer.toString()));
       state =
           new ConsentState(
               state.terms(),
-              new PartnerSets(answers.toList()),
+              reread(state.sets(), PartnerSets.class),
               Set.copyOf(lost),
               state.preprocessing(),
-              RunConsent.parse(state.runs().lines().toList()),
+              reread(state.runs(), RunConsent.class),
               Budget.parse(state.budget().text().lines().toList()));
       cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, cohorts.lines());
       joined.clear();
+    }
+
+    private static <T> T reread(T answers, Class<T> type) {
+      return PartnerHome.JSON.convertValue(PartnerHome.JSON.valueToTree(answers), type);
     }
 
     /** The operator reuses names, and sometimes takes the partners of a backup. */

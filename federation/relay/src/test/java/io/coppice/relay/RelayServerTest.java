@@ -723,7 +723,7 @@ class RelayServerTest {
             ByteBuffer.allocate(bytes),
             null);
     return new Written(
-        new Place(Topic.UPDATES, 1),
+        new Place(Topic.UPDATES, run.partitionOf(1, 2)),
         LogKeys.shard(run.id(), ShardKind.DELTA, 1),
         kafka.serdes().updates.serialize(kafka.cluster().name(Topic.UPDATES), shard));
   }
