@@ -353,11 +353,7 @@ class TamperTest {
     for (Consumer<CheckpointShard> forgery : forgeries) {
       MemoryEvidence log = original.copy();
       changeWithDigest(checkpoint, forgery).accept(log);
-      assertThat(
-              log.verify()
-                  .violation()
-                  .orElseThrow()
-                  .getMessage())
+      assertThat(log.verify().violation().orElseThrow().getMessage())
           .startsWith(checkpoint.position() + ", field ");
     }
   }
