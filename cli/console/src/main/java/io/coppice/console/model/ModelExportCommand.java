@@ -16,7 +16,6 @@ import io.coppice.engine.nn.Shape;
 import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.learning.export.OnnxFile.Variant;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
@@ -24,11 +23,9 @@ import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -46,9 +43,6 @@ final class ModelExportCommand extends Subcommand {
 
   @Option(names = "--full-size")
   private boolean fullSize;
-
-  @Option(names = "--float16")
-  private boolean half;
 
   @Option(names = "--bare")
   private boolean bare;
@@ -70,8 +64,7 @@ final class ModelExportCommand extends Subcommand {
     if (!isC && !file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
       throw UserError.badInput("--out is " + file + "; its name must end in .onnx or .c.");
     }
-    for (String option :
-        isC ? List.of("--float16", "--bare", "--unknown") : List.of("--int8", "--model")) {
+    for (String option : isC ? List.of("--bare", "--unknown") : List.of("--int8", "--model")) {
       if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
         throw UserError.badInput("%s is not for %s files.", option, isC ? ".c" : ".onnx");
       }
@@ -128,14 +121,7 @@ final class ModelExportCommand extends Subcommand {
   }
 
   private String writeOnnx(TrainedModel model) throws IOException {
-    Set<Variant> variants = EnumSet.noneOf(Variant.class);
-    if (bare) {
-      variants.add(Variant.BARE);
-    }
-    if (half) {
-      variants.add(Variant.FLOAT16);
-    }
-    WholeFile.write(file, part -> OnnxFile.write(model, CoppiceVersion.read(), part, variants));
+    WholeFile.write(file, part -> OnnxFile.write(model, CoppiceVersion.read(), part, bare));
     return "%s has %s.".formatted(file, Figures.bytes(Files.size(file)));
   }
 

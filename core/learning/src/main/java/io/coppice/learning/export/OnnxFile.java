@@ -26,7 +26,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -57,33 +56,25 @@ public final class OnnxFile {
 
   private static final int MANY_ZEROS_PERCENT = 25;
 
-  /** How a file may differ from the usual one. */
-  public enum Variant {
-    /** Only the network, without the preparation of a table's cells. */
-    BARE,
-    /** With weights of 2 bytes instead of 4. */
-    FLOAT16
-  }
-
   private OnnxFile() {}
 
   /** Writes a model that prepares the cells of a table by itself. */
   public static void write(TrainedModel model, String coppiceVersion, Path file)
       throws IOException {
-    write(model, coppiceVersion, file, Set.of());
+    write(model, coppiceVersion, file, false);
   }
 
   /**
    * Writes a model.
    *
    * @param coppiceVersion the version that writes it
+   * @param isBare whether to leave out the preprocessing of a table's cells
    * @throws IllegalArgumentException if the model is too large for the format
    * @throws IOException if the file cannot be written
    */
-  public static void write(
-      TrainedModel model, String coppiceVersion, Path file, Set<Variant> variants)
+  public static void write(TrainedModel model, String coppiceVersion, Path file, boolean isBare)
       throws IOException {
-    ModelProto onnx = proto(model, coppiceVersion, variants);
+    ModelProto onnx = proto(model, coppiceVersion, isBare);
     try (OutputStream stream = new BufferedOutputStream(Files.newOutputStream(file))) {
       onnx.writeTo(stream);
     }
@@ -95,7 +86,7 @@ public final class OnnxFile {
    * @throws IllegalArgumentException if the model is too large for the format
    */
   public static long size(TrainedModel model, String coppiceVersion) {
-    return proto(model, coppiceVersion, Set.of()).getSerializedSize();
+    return proto(model, coppiceVersion, false).getSerializedSize();
   }
 
   /** The way to a smaller file, in sentences; empty unless the model's file has many zeros. */
@@ -108,8 +99,7 @@ public final class OnnxFile {
                     + " % of its weights are zeros. For a small file, compress it with gzip, or train with --pruning units.");
   }
 
-  private static ModelProto proto(
-      TrainedModel model, String coppiceVersion, Set<Variant> variants) {
+  private static ModelProto proto(TrainedModel model, String coppiceVersion, boolean isBare) {
     checkSize(model.layout());
     ModelProto.Builder onnx =
         (model.architecture().onnx() == null ? own(model) : given(model))
@@ -121,11 +111,8 @@ public final class OnnxFile {
                 onnx.addMetadataProps(
                     StringStringEntryProto.newBuilder().setKey(key).setValue(value)));
     CalibrationGraph.add(onnx, model.architecture(), model.offsets());
-    if (!variants.contains(Variant.BARE)) {
+    if (!isBare) {
       PreparationGraph.add(onnx, model.data(), model.architecture().width());
-    }
-    if (variants.contains(Variant.FLOAT16)) {
-      HalfPrecision.convert(onnx.getGraphBuilder());
     }
     return onnx.build();
   }
