@@ -2,7 +2,7 @@
 """Training losses with the server optimisers of Flower, in NumPy: the figures that OptimiserTest compares with.
 
 Three partners with different classes train a logistic regression, each on all of its samples. The server does what Flower's
-FedAvg, FedAvgM (server_momentum=0.9) and FedAdam (eta=0.03, beta_1=0.9, beta_2=0.99, tau=0.001) do with the mean of their
+FedAvg and FedAdam (eta=0.03, beta_1=0.9, beta_2=0.99, tau=0.001) do with the mean of their
 models. Newer versions of Flower's FedAdam also correct the first rounds' bias, which Reddi et al. do not.
 """
 
@@ -42,9 +42,6 @@ def curve(rule):
         change = np.mean([result for result, _ in trained], axis=0) - weights
         if rule == "FedAvg":
             weights = weights + change
-        elif rule == "FedAvgM":
-            first = 0.9 * first + change
-            weights = weights + first
         else:
             first = 0.9 * first + 0.1 * change
             second = 0.99 * second + 0.01 * change**2
@@ -52,5 +49,5 @@ def curve(rule):
     return losses
 
 
-for name in ("FedAvg", "FedAvgM", "FedAdam"):
+for name in ("FedAvg", "FedAdam"):
     print(f"{name:8}", *(f"{loss:.5f}" for loss in curve(name)[::4]))

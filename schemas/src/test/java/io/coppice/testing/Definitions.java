@@ -10,7 +10,6 @@ import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.PruningPolicy;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -51,7 +50,6 @@ public final class Definitions {
                 .setReconfigureEvery(4)
                 .setMaxDecrease(0.3)
                 .setHalfLife(10_000)
-                .setRegrow(Regrow.ZERO)
                 .setImportance(ImportanceRounds.EVERY_ROUND)
                 .build())
         .setEvaluation(new Evaluation(2, EvaluationMode.CENTRAL, 0))

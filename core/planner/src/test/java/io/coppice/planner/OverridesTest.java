@@ -201,8 +201,8 @@ class OverridesTest {
     assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.UFLOAT8);
     assertThat(usual.aggregateEncoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.FLOAT32);
     assertThat(run("encoding: bfloat16").getEncoding().getBits()).isZero();
-    assertThatThrownBy(() -> run("encoding: {delta: float32, bits: 4}"))
-        .hasMessageContaining("encoding.bits is 4; it must be 0 if you choose encoding.delta");
+    assertThatThrownBy(() -> run("encoding: {delta: float32, bits: 8}"))
+        .hasMessageContaining("encoding.bits is 8; it must be 0 if you choose encoding.delta");
   }
 
   @Test

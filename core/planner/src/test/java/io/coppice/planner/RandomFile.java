@@ -55,7 +55,6 @@ final class RandomFile {
     values.put("pruning.reconfigure-every", String.valueOf(every));
     maybe("pruning.max-decrease", pick("0", "0.3", "0.99"));
     maybe("pruning.half-life", pick("1", "10000", "0.5"));
-    maybe("pruning.regrow", pick("last-value", "zero"));
     maybe("pruning.importance", pick("every-round", "last-round"));
     drawDensities(policy);
     drawInitial(policy, batch);

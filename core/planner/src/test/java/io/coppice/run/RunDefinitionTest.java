@@ -20,7 +20,6 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.time.Instant;
@@ -30,7 +29,7 @@ import org.junit.jupiter.api.Test;
 
 class RunDefinitionTest {
 
-  private final RunDefinition run = TestRecords.run(Regrow.ZERO);
+  private final RunDefinition run = TestRecords.run();
 
   @Test
   void evaluatesEverySecondRoundAndTheLast() {
@@ -41,7 +40,7 @@ class RunDefinitionTest {
   void initialPruningIsTheRoundBeforeTheFirst() {
     assertThat(run.firstRound()).isZero();
     TrainingRun pruned =
-        TestRecords.definition(Regrow.ZERO)
+        TestRecords.definition()
             .setInitialPruning(new InitialPruning(10, 5, 1, 1, 0.1, 0.1, 5, 1000L))
             .build();
     assertThat(RunDefinition.of(pruned, 0).firstRound()).isEqualTo(-1);
@@ -80,7 +79,7 @@ class RunDefinitionTest {
 
   @Test
   void rareClassesWeighMoreInTraining() {
-    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder definition = TestRecords.definition();
     definition.setData(
         DataDefinition.newBuilder()
             .setClasses(List.of("0", "2", "1"))
@@ -103,7 +102,7 @@ class RunDefinitionTest {
 
   @Test
   void policyMaySetTheSchedule() {
-    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder definition = TestRecords.definition();
     definition.getPruning().setDecisions(new DecisionSchedule(3, 2, 6, DecisionUpload.GRADIENT));
     RunDefinition scheduled = RunDefinition.of(definition.build(), 0);
     assertThat(IntStream.range(-1, 10).filter(scheduled::newMaskAfter).boxed())
@@ -111,7 +110,6 @@ class RunDefinitionTest {
     assertThat(scheduled.upload()).isEqualTo(DecisionUpload.GRADIENT);
     assertThat(scheduled.accumulatesImportance()).isFalse();
   }
-
 
   @Test
   void costOfTheMaskWins() {
@@ -125,7 +123,7 @@ class RunDefinitionTest {
 
   @Test
   void linkTimeDependsOnTheBytes() {
-    TrainingRun.Builder halved = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder halved = TestRecords.definition();
     halved.getEncoding().setDelta(TensorEncoding.BFLOAT16);
     CostModel cost =
         RunDefinition.of(halved.build(), 0)
@@ -138,10 +136,10 @@ class RunDefinitionTest {
   @Test
   void accumulatesImportanceIfPolicyAndRunNeedIt() {
     assertThat(run.accumulatesImportance()).isTrue();
-    TrainingRun.Builder lastRound = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder lastRound = TestRecords.definition();
     lastRound.getPruning().setImportance(ImportanceRounds.LAST_ROUND);
     assertThat(RunDefinition.of(lastRound.build(), 0).accumulatesImportance()).isFalse();
-    TrainingRun.Builder unpruned = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder unpruned = TestRecords.definition();
     unpruned.getPruning().setPolicy(RunDefinition.NO_PRUNING);
     assertThat(RunDefinition.of(unpruned.build(), 0).accumulatesImportance()).isFalse();
   }
@@ -149,7 +147,7 @@ class RunDefinitionTest {
   @Test
   void measuresTheFleetOnlyOnRequest() {
     assertThat(run.fleetQuantile()).isEmpty();
-    TrainingRun.Builder measured = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder measured = TestRecords.definition();
     measured.getCost().setFleetQuantile(0.9);
     assertThat(RunDefinition.of(measured.build(), 0).fleetQuantile()).hasValue(0.9);
   }
@@ -157,7 +155,7 @@ class RunDefinitionTest {
   @Test
   void rejectsUnknownNetworks() {
     TrainingRun unknown =
-        TestRecords.definition(Regrow.ZERO)
+        TestRecords.definition()
             .setArchitecture(new Architecture("resnet", List.of(1, 4, 4), 3))
             .build();
     assertThatThrownBy(() -> RunDefinition.of(unknown, 0))

@@ -24,7 +24,6 @@ public final class LogTensors {
       case FLOAT32 -> Encoding.FLOAT32;
       case BFLOAT16 -> Encoding.BFLOAT16;
       case UFLOAT8 -> Encoding.UFLOAT8;
-      case INT4 -> Encoding.INT4;
       case INT8 -> Encoding.INT8;
       case INT16 -> Encoding.INT16;
       case INT32 -> Encoding.INT32;
@@ -39,8 +38,9 @@ public final class LogTensors {
    * @param ofRound what {@code RoundClosed} names
    */
   public static TensorEncoding aggregateEncoding(TensorEncoding ofRound, ShardKind kind) {
-    boolean isQuantised = ofRound == TensorEncoding.INT8 || ofRound == TensorEncoding.INT4;
-    return isQuantised && kind != ShardKind.DELTA ? TensorEncoding.FLOAT32 : ofRound;
+    return ofRound == TensorEncoding.INT8 && kind != ShardKind.DELTA
+        ? TensorEncoding.FLOAT32
+        : ofRound;
   }
 
   /** A mask for a record: one entry per prunable layer, in layout order. */

@@ -486,11 +486,9 @@ public record RunDefinition(
   /** The encoding of aggregates. */
   public TensorEncoding aggregateEncoding(ShardKind kind) {
     TensorEncoding ofRounds =
-        switch (definition.getEncoding().getBits()) {
-          case 4 -> TensorEncoding.INT4;
-          case 8 -> TensorEncoding.INT8;
-          default -> definition.getEncoding().getAggregate();
-        };
+        definition.getEncoding().getBits() == 8
+            ? TensorEncoding.INT8
+            : definition.getEncoding().getAggregate();
     return LogTensors.aggregateEncoding(ofRounds, kind);
   }
 
@@ -527,7 +525,6 @@ public record RunDefinition(
   public int momentsPerParameter() {
     return switch (definition.getTraining().getServerOptimiser()) {
       case PLAIN -> 0;
-      case MOMENTUM -> 1;
       case ADAM -> 2;
     };
   }

@@ -7,14 +7,13 @@ import io.coppice.engine.encoding.Encoding;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.schemas.LayerMask;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.TensorEncoding;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class LogTensorsTest {
 
-  private final RunDefinition run = TestRecords.run(Regrow.ZERO);
+  private final RunDefinition run = TestRecords.run();
 
   @Test
   void readsBackAMask() {

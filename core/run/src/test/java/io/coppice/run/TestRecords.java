@@ -11,7 +11,6 @@ import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -36,13 +35,12 @@ public final class TestRecords {
 
   private TestRecords() {}
 
-  public static RunDefinition run(Regrow regrow) {
-    return RunDefinition.of(definition(regrow).build(), 42);
+  public static RunDefinition run() {
+    return RunDefinition.of(definition().build(), 42);
   }
 
-  public static TrainingRun.Builder definition(Regrow regrow) {
+  public static TrainingRun.Builder definition() {
     TrainingRun.Builder run = Definitions.run("run").setShardValues(9000);
-    run.getPruning().setRegrow(regrow);
     return run;
   }
 
@@ -71,7 +69,9 @@ public final class TestRecords {
         LogTensors.toLog(mask),
         mask.activeParameters(),
         mask.density(),
-        null, List.of(), null,
+        null,
+        List.of(),
+        null,
         NONE);
   }
 

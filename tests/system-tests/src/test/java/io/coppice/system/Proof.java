@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.engine.encoding.Encoding;
 import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogPosition;
@@ -22,8 +21,6 @@ import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ProbeLosses;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
@@ -44,7 +41,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -300,9 +296,6 @@ final class Proof {
                     .mask();
         assertThat(published.getLayers()).isEqualTo(LogTensors.toLog(decided));
         assertThat(published.getActiveParameters()).isEqualTo(decided.activeParameters());
-        if (run.definition().getPruning().getRegrow() == Regrow.ZERO) {
-          zeroRegrown(mask, decided, parameters);
-        }
         mask = decided;
         for (float[] moment : moments) {
           mask.zeroPruned(moment);
@@ -399,15 +392,6 @@ final class Proof {
     List<LayerMask> proposed =
         submissions.get(round.getContributors().getFirst().getSubmissionDigest()).getProposedMask();
     return LogTensors.fromLog(run.layout(), proposed);
-  }
-
-  private void zeroRegrown(Mask before, Mask after, float[] parameters) {
-    for (int l = 0; l < run.layout().prunable().size(); l++) {
-      ParameterTensor weight = run.layout().prunable().get(l);
-      BitSet regrown = after.bits(l);
-      regrown.andNot(before.bits(l));
-      regrown.stream().forEach(i -> parameters[weight.offset() + i] = 0);
-    }
   }
 
   private float[] joined(int round, ShardKind kind, int length) {

@@ -10,58 +10,52 @@ import java.util.Optional;
 public enum Encoding {
 
   /** IEEE 754 binary32, 4 bytes per value. */
-  FLOAT32(Float.SIZE),
+  FLOAT32(Float.BYTES),
 
   /**
    * The upper half of binary32: 8 bits of exponent, 7 of fraction; 2 bytes per value. Rounded to
    * nearest, ties to even. NaN stays NaN. Values beyond the largest BFLOAT16 become infinite.
    */
-  BFLOAT16(Short.SIZE),
+  BFLOAT16(Short.BYTES),
 
   /**
    * Non-negative values in 1 byte each, with 5 bits of exponent and 3 of fraction ({@link
    * MiniFloats}). The first byte is the block's unit, a power of two. A value within a factor of
    * 10^9 of the block's largest is at most 1/16 off.
    */
-  UFLOAT8(Byte.SIZE),
+  UFLOAT8(Byte.BYTES),
 
-
-  /** Quantised: a value is off by at most 1/14 of the largest in its group ({@link Quantiser}). */
-  INT4(4),
-
-  /** The same with 1/254. */
-  INT8(Byte.SIZE),
+  /** Quantised: a value is off by at most 1/254 of the largest in its group ({@link Quantiser}). */
+  INT8(Byte.BYTES),
 
   /** Whole numbers in 2 bytes each. Values are rounded to the nearest, ties to even. */
-  INT16(Short.SIZE),
+  INT16(Short.BYTES),
 
   /** Whole numbers in 4 bytes each. Values are rounded to the nearest, ties to even. */
-  INT32(Integer.SIZE),
+  INT32(Integer.BYTES),
 
   /** Whole numbers in 8 bytes each. Values are rounded to the nearest, ties to even. */
-  INT64(Long.SIZE);
+  INT64(Long.BYTES);
 
-  private final int bits;
+  private final int bytesPerValue;
 
-  Encoding(int bits) {
-    this.bits = bits;
+  Encoding(int bytesPerValue) {
+    this.bytesPerValue = bytesPerValue;
   }
 
   /** Bytes per value, without units and scales. */
   public double bytesPerValue() {
-    return (double) bits / Byte.SIZE;
+    return bytesPerValue;
   }
 
   /** The bytes of a block of {@code count} values. */
   public long bytes(int count) {
     return switch (this) {
       case UFLOAT8 -> 1L + count;
-      case INT4, INT8 -> new Quantiser(bits).bytes(count);
-      default -> (long) count * bits / Byte.SIZE;
+      case INT8 -> Quantiser.bytes(count);
+      default -> (long) count * bytesPerValue;
     };
   }
-
-
 
   /** Encodes {@code count} values from index {@code from} on. */
   public ByteBuffer encode(float[] values, int from, int count) {
@@ -81,9 +75,10 @@ public enum Encoding {
    */
   public Optional<String> fault(ByteBuffer bytes, int count) {
     if (!fits(bytes.remaining(), count)) {
- return Optional.of(String.format("%d bytes are not %d values in %s.", bytes.remaining(), count, this));
-}
-return this == UFLOAT8 ? MiniFloats.defect(bytes.get(bytes.position())) : Optional.empty();
+      return Optional.of(
+          String.format("%d bytes are not %d values in %s.", bytes.remaining(), count, this));
+    }
+    return this == UFLOAT8 ? MiniFloats.defect(bytes.get(bytes.position())) : Optional.empty();
   }
 
   /**
@@ -99,7 +94,6 @@ return this == UFLOAT8 ? MiniFloats.defect(bytes.get(bytes.position())) : Option
     checkArgument(fault.isEmpty(), fault.orElse(""));
     read(bytes.slice().order(ByteOrder.LITTLE_ENDIAN), values, from, count);
   }
-
 
   private ByteBuffer write(float[] values, int from, int count) {
     ByteBuffer out = ByteBuffer.allocate((int) bytes(count)).order(ByteOrder.LITTLE_ENDIAN);
@@ -118,7 +112,7 @@ return this == UFLOAT8 ? MiniFloats.defect(bytes.get(bytes.position())) : Option
           codes[1 + i] = unit.code(values[from + i]);
         }
       }
-      case INT4, INT8 -> new Quantiser(bits).write(values, from, count, out);
+      case INT8 -> Quantiser.write(values, from, count, out);
       case INT16 -> {
         for (int i = 0; i < count; i++) {
           out.putShort(i * Short.BYTES, (short) Math.rint(values[from + i]));
@@ -165,7 +159,7 @@ return this == UFLOAT8 ? MiniFloats.defect(bytes.get(bytes.position())) : Option
           values[from + i] = decoded[in.get(1 + i) & 0xff];
         }
       }
-      case INT4, INT8 -> new Quantiser(bits).read(in, values, from, count);
+      case INT8 -> Quantiser.read(in, values, from, count);
       case INT16 -> {
         for (int i = 0; i < count; i++) {
           values[from + i] = in.getShort(i * Short.BYTES);

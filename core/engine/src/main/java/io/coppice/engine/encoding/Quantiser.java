@@ -6,17 +6,18 @@ import java.nio.ByteBuffer;
  * Symmetric quantisation with a scale for each group of 256 values, so that an outlier coarsens
  * only its neighbours (Dettmers et al., "8-bit Optimizers via Block-wise Quantization", 2022).
  *
- * <p>All scales come first, then all codes. A value is its code times its scale. If one value is
- * not finite, none of its group is.
- *
- * @param bits of a code, 8 or 4. Of two codes in a byte, the first has the low bits
+ * <p>All scales come first, then all codes of one byte each. A value is its code times its scale.
+ * If one value is not finite, none of its group is.
  */
-record Quantiser(int bits) {
+final class Quantiser {
 
   private static final int GROUP = 256;
+  private static final int MAX_CODE = Byte.MAX_VALUE;
 
-  long bytes(int count) {
-    return scaleBytes(count) + Math.ceilDiv((long) count * bits, Byte.SIZE);
+  private Quantiser() {}
+
+  static long bytes(int count) {
+    return scaleBytes(count) + (long) count;
   }
 
   private static int scaleBytes(int count) {
@@ -24,37 +25,35 @@ record Quantiser(int bits) {
   }
 
   /** Rounds to the nearest, so that an audit gets the same bytes. */
-  void write(float[] values, int from, int count, ByteBuffer out) {
-    int most = (1 << (bits - 1)) - 1;
+  static void write(float[] values, int from, int count, ByteBuffer out) {
     byte[] bytes = out.array();
-    long bit = (long) scaleBytes(count) * Byte.SIZE;
+    int codes = scaleBytes(count);
     for (int start = 0; start < count; start += GROUP) {
       int end = Math.min(count, start + GROUP);
       float largest = 0;
       for (int i = start; i < end; i++) {
         largest = Math.max(largest, Math.abs(values[from + i]));
       }
-      float scale = largest / most;
+      float scale = largest / MAX_CODE;
       out.putFloat(scaleBytes(start), scale);
-      for (int i = start; i < end; i++, bit += bits) {
+      for (int i = start; i < end; i++) {
         int code =
-            scale == 0 ? 0 : Math.clamp((int) Math.rint(values[from + i] / scale), -most, most);
-        bytes[(int) (bit >> 3)] |= (byte) ((code & ((1 << bits) - 1)) << (bit & 7));
+            scale == 0
+                ? 0
+                : Math.clamp((int) Math.rint(values[from + i] / scale), -MAX_CODE, MAX_CODE);
+        bytes[codes + i] = (byte) code;
       }
     }
   }
 
-  void read(ByteBuffer in, float[] values, int from, int count) {
+  static void read(ByteBuffer in, float[] values, int from, int count) {
     byte[] codes = new byte[in.remaining() - scaleBytes(count)];
     in.get(scaleBytes(count), codes);
-    int unused = Integer.SIZE - bits;
-    long bit = 0;
     for (int start = 0; start < count; start += GROUP) {
       int end = Math.min(count, start + GROUP);
       float scale = in.getFloat(scaleBytes(start));
-      for (int i = start; i < end; i++, bit += bits) {
-        int code = (codes[(int) (bit >> 3)] << (unused - (bit & 7))) >> unused;
-        values[from + i] = code * scale;
+      for (int i = start; i < end; i++) {
+        values[from + i] = codes[i] * scale;
       }
     }
   }

@@ -80,9 +80,7 @@ class EncodingTest {
   }
 
   @ParameterizedTest
-  @EnumSource(
-      mode = EnumSource.Mode.EXCLUDE,
-      names = {"INT4", "INT8"})
+  @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "INT8")
   void encodesAndDecodesParts(Encoding encoding) {
     ByteBuffer bytes = encoding.encode(new float[] {1, 2, 3, 4}, 1, 2);
     assertThat((long) bytes.remaining())

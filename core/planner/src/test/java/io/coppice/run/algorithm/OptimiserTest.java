@@ -30,7 +30,7 @@ class OptimiserTest {
   private static final double RATE = 0.03;
 
   private static RunDefinition run(ServerOptimiser rule) {
-    TrainingRun definition = TestRecords.definition(Regrow.LAST_VALUE).build();
+    TrainingRun definition = TestRecords.definition().build();
     definition.getTraining().setServerOptimiser(rule);
     definition.getTraining().setServerLearningRate(RATE);
     return RunDefinition.of(definition, 0);
@@ -98,19 +98,19 @@ class OptimiserTest {
 
   @Test
   void momentsOfPrunedWeightsStartAgain() {
-    RunDefinition run = run(ServerOptimiser.MOMENTUM);
+    RunDefinition run = run(ServerOptimiser.ADAM);
     Mask full = Mask.full(run.layout());
     Mask even = TestRecords.half(run, 0);
     float[] ones = new float[full.activeParameters()];
     Arrays.fill(ones, 1);
     Optimiser optimiser = started(run, full);
-    step(optimiser, ones);
-    optimiser.use(even);
+    float[] first = step(optimiser, ones);
+optimiser.use(even);
     optimiser.use(full);
     float[] step = step(optimiser, ones);
     ParameterTensor weight = run.layout().prunable().getFirst();
-    assertThat(step[weight.offset()]).isEqualTo((float) (RATE * 1.9f));
-    assertThat(step[weight.offset() + 1]).isEqualTo((float) RATE);
+    assertThat(step[weight.offset()]).isGreaterThan(first[weight.offset()]);
+    assertThat(step[weight.offset() + 1]).isEqualTo(first[weight.offset() + 1]);
   }
 
   @ParameterizedTest
@@ -155,7 +155,6 @@ class OptimiserTest {
   @ParameterizedTest
   @CsvSource({
     "plain, 0.69130 0.34856 0.28701 0.25885 0.24078",
-    "momentum, 0.69130 0.26389 0.20853 0.11977 0.09463",
     "adam, 0.69130 0.57706 0.46137 0.37653 0.31862"
   })
   void lossesAreThoseOfFlower(String rule, String expected) {

@@ -9,8 +9,8 @@ import java.util.Arrays;
 import java.util.BitSet;
 
 /**
- * Turns the mean of a round's updates into the step that the model takes. Momentum and Adam
- * remember earlier rounds in <em>moments</em>: one or two values per parameter, 0 for pruned ones.
+ * Turns the mean of a round's updates into the step that the model takes. Adam remembers earlier
+ * rounds in <em>moments</em>: two values per parameter, 0 for pruned ones.
  */
 /*
  *  All readers of a run must get the same bits. So the arithmetic is fixed, in binary64, and each
@@ -26,7 +26,7 @@ final class Optimiser implements ServerStep {
   /** In layout order, one vector for each moment. */
   private final float[][] moments;
 
-  /** The moments again; null if the rule has none such. */
+  /** The moments again; null without Adam. */
   private final float[] first;
 
   private final float[] second;
@@ -155,10 +155,6 @@ final class Optimiser implements ServerStep {
   }
 
   private float step(int parameter, double mean) {
-    if (second == null) {
-      first[parameter] = (float) (0.9 * first[parameter] + mean);
-      return (float) (rate * first[parameter]);
-    }
     float m = first[parameter] = (float) (0.9 * first[parameter] + 0.1 * mean);
     float v = second[parameter] = (float) (0.99 * second[parameter] + 0.01 * (mean * mean));
     return (float) (rate * m / (Math.sqrt(v) + 0.001));

@@ -2,7 +2,6 @@ package io.coppice.run.model;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
@@ -20,8 +19,6 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ProbeLosses;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
@@ -30,11 +27,9 @@ import java.nio.ByteOrder;
 import java.nio.LongBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -44,8 +39,8 @@ import java.util.function.Consumer;
  * checkpoint. It adds a round once the round is closed and all its aggregates are there. A mask
  * applies from its effective round.
  *
- * <p>A pruned parameter keeps its value. If it becomes active again, it resumes from there with
- * {@link Regrow#LAST_VALUE}, or from zero with {@link Regrow#ZERO}. Used by one thread.
+ * <p>A pruned parameter keeps its value. If it becomes active again, it resumes from there. Used by
+ * one thread.
  */
 public final class ModelFold {
 
@@ -199,7 +194,9 @@ public final class ModelFold {
     closed.keySet().removeIf(r -> r < round);
     deltas.keySet().removeIf(r -> r < round);
     importances.keySet().removeIf(r -> r < round);
-    if (!RunDefinition.isProposal(round)) { proposals.clear(); }
+    if (!RunDefinition.isProposal(round)) {
+      proposals.clear();
+    }
   }
 
   /** Adds a mask. It applies from its effective round. */
@@ -245,8 +242,8 @@ public final class ModelFold {
   /** Adds a submission, admitted or not. Only needed with {@link FoldDetail#DECISIONS}. */
   public void onSubmission(UpdateSubmitted submission) {
     if (submission.getRound() >= nextRound && RunDefinition.isProposal(submission.getRound())) {
- proposals.put(ContentDigest.of(submission), submission.getProposedMask());
- if (!closed.isEmpty()) {
+      proposals.put(ContentDigest.of(submission), submission.getProposedMask());
+      if (!closed.isEmpty()) {
         advance();
       }
     }
@@ -312,7 +309,6 @@ public final class ModelFold {
         run.algorithm().solvesHead() && !skips ? values.longs() : null);
   }
 
-
   private Mask proposed(RoundClosed round) {
     ByteBuffer submission = round.getContributors().getFirst().getSubmissionDigest();
     return LogTensors.fromLog(run.layout(), proposals.get(submission));
@@ -322,7 +318,6 @@ public final class ModelFold {
   private boolean isProposal() {
     return detail == FoldDetail.DECISIONS && RunDefinition.isProposal(nextRound);
   }
-
 
   private boolean isComplete(RoundClosed round) {
     UpdateShape shape = run.shape(round.getRound(), masks.get(maskVersion));
@@ -349,7 +344,6 @@ public final class ModelFold {
       return;
     }
     Mask due = LogTensors.fromLog(run.layout(), next.getLayers());
-    parameters = regrown(due);
     server.use(due);
     mask = due;
     maskVersion = next.getVersion();
@@ -363,21 +357,7 @@ public final class ModelFold {
    */
   public float[] checkpointUnder(MaskPublished published) {
     Mask next = LogTensors.fromLog(run.layout(), published.getLayers());
-    return limit.checkpoint(nextRound, server.checkpoint(regrown(next), next));
-  }
-
-  private float[] regrown(Mask next) {
-    if (run.definition().getPruning().getRegrow() == Regrow.LAST_VALUE) {
-      return parameters;
-    }
-    float[] values = parameters.clone();
-    for (int l = 0; l < run.layout().prunable().size(); l++) {
-      ParameterTensor weight = run.layout().prunable().get(l);
-      BitSet regrown = next.bits(l);
-      regrown.andNot(mask.bits(l));
-      regrown.stream().forEach(i -> values[weight.offset() + i] = 0f);
-    }
-    return values;
+    return limit.checkpoint(nextRound, server.checkpoint(parameters, next));
   }
 
   private record Part(AggregateShard shard, LogPosition at) {}

@@ -8,7 +8,6 @@ import io.coppice.engine.model.ParameterLayout;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.run.LogTensors;
 import io.coppice.run.Problem;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
@@ -142,10 +141,6 @@ public final class DefinitionValidator {
                     "encoding.bits is %d; it must be 0 %s.",
                     bits,
                     reason));
-    expect(
-        bits != 4 || !defined.isPrivate(),
-        Settings.BITS,
-        "encoding.bits is 4; in a private run it must be 8 or 0.");
   }
 
   /** Why a run cannot be quantised, as the end of a sentence. */
@@ -168,6 +163,7 @@ public final class DefinitionValidator {
 
   private void encodings() {
     TensorEncoding delta = run.getEncoding().getDelta();
+    TensorEncoding importance = run.getEncoding().getImportance();
     if (RunDefinition.hasExactSums(run)) {
       expect(
           delta == TensorEncoding.INT64,

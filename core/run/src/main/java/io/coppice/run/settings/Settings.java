@@ -22,7 +22,6 @@ import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Privacy;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
@@ -405,8 +404,8 @@ public final class Settings {
                   "training.server-optimiser",
                   choice(ServerOptimiser.values()),
                   "adam",
-                  "How the server moves the model: plain adds the mean of a round's updates, the"
-                      + " others also use earlier rounds; by default plain if the first layer is"
+                  "How the server moves the model: plain adds the mean of a round's updates, adam"
+                      + " also uses earlier rounds; by default plain if the first layer is"
                       + " linear or unknown")
               .otherwise(
                   run ->
@@ -538,14 +537,6 @@ public final class Settings {
                           ? Math.min(64, run.getPruning().getMaxWidth())
                           : null));
 
-  public static final Setting<Regrow> REGROW =
-      add(
-          Setting.of(
-              "pruning.regrow",
-              choice(Regrow.values()),
-              Regrow.LAST_VALUE,
-              "Where a regrown weight starts"));
-
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
       add(
           Setting.of(
@@ -647,7 +638,7 @@ public final class Settings {
       add(
           Setting.optional(
                   "encoding.bits",
-                  choice(Map.of("0", 0, "4", 4, "8", 8)),
+                  choice(Map.of("0", 0, "8", 8)),
                   "8; 0 with another encoding, privacy.epsilon, batch norm, or an .npz model",
                   "Quantises updates and aggregates to so many bits, private updates to 16; 0: off")
               .otherwise(Settings::bits));
@@ -663,8 +654,8 @@ public final class Settings {
                       TensorEncoding.INT32,
                       TensorEncoding.INT64),
                   "ufloat8 for prunefl with 8 bits, else encoding.delta; int64 in a private run",
- "Encoding of importance from agents").otherwise(Settings::importanceEncoding));
-
+                  "Encoding of importance from agents")
+              .otherwise(Settings::importanceEncoding));
 
   public static final Setting<Boolean> CLIP =
       add(
@@ -750,7 +741,6 @@ public final class Settings {
     // At 2, the model would swing forever around an optimum that agents reach within a round.
     return switch (run.getTraining().getServerOptimiser()) {
       case ADAM -> 0.03;
-      case MOMENTUM -> 1;
       case PLAIN -> DataSettings.haveRamps(run) ? 1.5 : 1;
     };
   }

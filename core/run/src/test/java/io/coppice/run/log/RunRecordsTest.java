@@ -25,7 +25,6 @@ import io.coppice.schemas.RecordMutator.Kind;
 import io.coppice.schemas.RecordMutator.Mutant;
 import io.coppice.schemas.RecordMutator.Raw;
 import io.coppice.schemas.RecordSerde;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
@@ -56,7 +55,7 @@ class RunRecordsTest {
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
-  private final RunDefinition run = TestRecords.run(Regrow.ZERO);
+  private final RunDefinition run = TestRecords.run();
   private final Mask full = Mask.full(run.layout());
   private final List<IgnoredRecord> ignored = new ArrayList<>();
   private final RunRecords records = new RunRecords(serdes, run, PARTITIONS, ignored::add);

@@ -9,7 +9,6 @@ import io.coppice.run.model.Checkpoints.Checkpoint;
 import io.coppice.run.model.Checkpoints.Collector;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Regrow;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -18,7 +17,7 @@ class CheckpointsTest {
 
   private static final List<Long> POSITIONS = List.of(3L, 0L, 17L);
 
-  private final RunDefinition run = TestRecords.run(Regrow.ZERO);
+  private final RunDefinition run = TestRecords.run();
 
   private List<CheckpointShard> cut(int round, float[] parameters) {
     return cut(round, 2, parameters);

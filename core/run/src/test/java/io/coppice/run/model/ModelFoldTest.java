@@ -12,23 +12,16 @@ import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogPosition;
 import io.coppice.schemas.AggregateShard;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Contribution;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ProbeLosses;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Definitions;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -36,7 +29,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
@@ -45,7 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class ModelFoldTest {
 
-  private final RunDefinition run = TestRecords.run(Regrow.ZERO);
+  private final RunDefinition run = TestRecords.run();
   private final Mask full = Mask.full(run.layout());
   private final Mask even = TestRecords.half(run, 0);
   private final Mask odd = TestRecords.half(run, 1);
@@ -150,7 +142,7 @@ class ModelFoldTest {
     assertThat(fold.nextRound()).isEqualTo(5);
     assertThat(fold.maskVersion()).isEqualTo(2);
     assertThat(fold.mask()).isEqualTo(odd);
-    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 8 + 16);
+    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
   /** The pruning service may write a checkpoint before it reads its newest mask back. */
@@ -168,7 +160,7 @@ class ModelFoldTest {
     fold.restore(3, 1, before.checkpoint());
     history().forEach(record -> take(fold, record));
     assertThat(folded).containsExactly(3, 4);
-    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 8 + 16);
+    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
   /** The lengths and their verdicts are also those of test_long_sums.py. */
@@ -259,7 +251,7 @@ class ModelFoldTest {
 
   @Test
   void serverLearningRateScalesEveryAggregate() {
-    RunDefinition slower = TestRecords.run(Regrow.LAST_VALUE);
+    RunDefinition slower = TestRecords.run();
     slower.definition().getTraining().setServerLearningRate(0.25);
     ModelFold fold = started(slower, false);
     fold.onClosed(TestRecords.closed(slower, 0, 0, full));
@@ -281,13 +273,6 @@ class ModelFoldTest {
         }
       }
     }
-  }
-
-  @Test
-  void regrownWeightMayKeepItsLastValue() {
-    ModelFold fold = started(TestRecords.run(Regrow.LAST_VALUE), false);
-    history().forEach(record -> take(fold, record));
-    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
   @Test
@@ -406,20 +391,9 @@ class ModelFoldTest {
     assertThat(fold.newestMask().getVersion()).isEqualTo(3);
   }
 
-  @Test
-  void modelUnderTheNextMaskIsACopy() {
-    ModelFold fold = started(run, false);
-    fold.onClosed(TestRecords.closed(run, 0, 0, full));
-    delta(0, 0, full, 1).forEach(block -> give(fold, block));
-    fold.onMask(TestRecords.published(1, 1, even));
-    float[] next = fold.checkpointUnder(TestRecords.published(2, 2, odd));
-    assertModel(next, 1, 1, 0);
-    assertModel(fold.parameters(), 1, 1, 1);
-  }
-
   /** A run with one decision. */
   private static RunDefinition deciding(int round, DecisionUpload upload) {
-    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
+    TrainingRun.Builder definition = TestRecords.definition();
     definition.getPruning().setDecisions(new DecisionSchedule(round, 1, round, upload));
     return RunDefinition.of(definition.build(), 0);
   }
@@ -449,7 +423,6 @@ class ModelFoldTest {
     assertThat(decided.upload()).isNull();
   }
 
-
   @Test
   void listenerGetsTheModelBeforeAndAfterARound() {
     List<FoldedRound> told = new ArrayList<>();
@@ -459,7 +432,7 @@ class ModelFoldTest {
     history().forEach(record -> take(fold, record));
     assertThat(told).hasSize(5);
     assertThat(told.get(2).mask()).isEqualTo(even);
-    assertThat(told.get(3).before()).as("regrown from zero").isNotEqualTo(told.get(2).after());
+    assertThat(told.get(3).before()).isEqualTo(told.get(2).after());
     assertThat(told.get(4).before()).isEqualTo(told.get(3).after());
   }
 
@@ -481,5 +454,4 @@ class ModelFoldTest {
     Arrays.fill(values, value);
     return values;
   }
-
 }

@@ -9,12 +9,10 @@ import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.Participation;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;
 import io.coppice.testing.Definitions;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
@@ -45,7 +43,6 @@ final class PolicyRun {
             .setCost(new CostCoefficients("paper", 1.0, 1.0, List.of(1.0, 1.0, 1.0), null));
     run.getPruning().setPolicy(policy);
     run.getPruning().setReconfigureEvery(50);
-    run.getPruning().setRegrow(Regrow.LAST_VALUE);
     run.getPruning().setTargetDensity(targetDensity);
     return run;
   }
@@ -74,11 +71,7 @@ final class PolicyRun {
 
   /** A round that costs 5 ms per weight and 1 s on top. */
   static RoundOutcome round(
-      RunDefinition run,
-      int round,
-      Mask mask,
-      float[] parameters,
-      float[] upload) {
+      RunDefinition run, int round, Mask mask, float[] parameters, float[] upload) {
     double[] seconds = new double[run.layout().prunable().size()];
     java.util.Arrays.fill(seconds, 0.004);
     return new RoundOutcome(
