@@ -367,7 +367,7 @@ final class Simulation {
 
   private static RunVerifier.Options options(String seal) {
     return new RunVerifier.Options(
-        OptionalInt.empty(), OptionalInt.empty(), Optional.of(seal).filter(s -> !s.isEmpty()), 1);
+        OptionalInt.empty(), Optional.of(seal).filter(s -> !s.isEmpty()), 1);
   }
 
   private void checkRejects() {

@@ -36,8 +36,6 @@ final class AggregateVerifier implements AutoCloseable {
   record Aggregates(
       List<AggregateShard> shards, long updateBytes, List<OptionalLong> firstOffsets, int voided) {
 
-    static final Aggregates NONE = new Aggregates(List.of(), 0, List.of(), 0);
-
     /** The digest that the next round's ledger entry must name. */
     ByteBuffer digest() {
       return ContentDigest.ofAll(shards.stream().map(AggregateShard::getDigest).toList());
@@ -50,18 +48,11 @@ final class AggregateVerifier implements AutoCloseable {
   private final ExecutorService pool;
 
   /**
-   * @param aggregatesFrom offset of the first round's aggregates in every partition; empty to start
-   *     with the run
    * @param threads number of threads, at least 1
    */
-  AggregateVerifier(
-      EvidenceSource source, RunDefinition run, Optional<List<Long>> aggregatesFrom, int threads) {
+  AggregateVerifier(EvidenceSource source, RunDefinition run, int threads) {
     for (int p = 0; p < source.partitions(Topic.UPDATES); p++) {
-      OptionalLong from =
-          aggregatesFrom.isPresent()
-              ? OptionalLong.of(aggregatesFrom.get().get(p))
-              : OptionalLong.empty();
-      partitions.add(new PartitionVerifier(source, run, p, from));
+      partitions.add(new PartitionVerifier(source, run, p));
     }
     pool =
         Executors.newFixedThreadPool(

@@ -3,12 +3,8 @@ package io.coppice.audit;
 import io.coppice.engine.encoding.Encoding;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
-import io.coppice.run.model.Checkpoints;
-import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.CheckpointShard;
-import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +14,6 @@ import java.util.OptionalLong;
 final class CheckpointVerifier implements AutoCloseable {
 
   private final RunDefinition run;
-  private final int firstRound;
   private final List<PeekingCursor> partitions;
 
   /** Checkpoints whose positions in the aggregates are not checked yet. */
@@ -27,48 +22,11 @@ final class CheckpointVerifier implements AutoCloseable {
   private record Position(LogRecord record, CheckpointShard shard) {}
 
   /**
-   * @param firstRound skips checkpoints of earlier rounds
    * @param partitions of the checkpoints; empty to verify none
    */
-  CheckpointVerifier(RunDefinition run, int firstRound, List<PeekingCursor> partitions) {
+  CheckpointVerifier(RunDefinition run, List<PeekingCursor> partitions) {
     this.run = run;
-    this.firstRound = firstRound;
     this.partitions = partitions;
-  }
-
-  /**
-   * The newest complete checkpoint up to a round, for a verification that starts from it.
-   *
-   * @throws UnusableCheckpointException if there is none, or if the run's policy needs earlier
-   *     rounds
-   * @throws Violation if a shard is not one of the run's model
-   */
-  static Checkpoints.Checkpoint find(EvidenceSource source, RunDefinition run, int round) {
-    String policy = run.definition().getPruning().getPolicy();
-    if (MaskPolicy.named(policy).begin(run).remembers()) {
-      throw new UnusableCheckpointException(
-          "Policy %s remembers earlier rounds, so its runs must be verified from the first round,"
-              + " not from a checkpoint.",
-          policy);
-    }
-    Checkpoints.Collector found = new Checkpoints.Collector();
-    source.forEach(
-        run,
-        Topic.CHECKPOINTS,
-        CheckpointShard.class,
-        (record, shard) -> {
-          if (shard.getRound() <= round) {
-            check(record, shard, run, source.partitions(Topic.CHECKPOINTS));
-            found.add(shard);
-          }
-        });
-    return found
-        .latest()
-        .orElseThrow(
-            () ->
-                new UnusableCheckpointException(
-                    "The log has no checkpoint of run %s for round %d or earlier.",
-                    run.id(), round));
   }
 
   /**
@@ -88,12 +46,9 @@ final class CheckpointVerifier implements AutoCloseable {
             || (shard.getRound() == round && shard.getMaskVersion() > maskVersion)) {
           break;
         }
-        // A round before the run's first one is not old, but wrong.
-        if (shard.getRound() >= firstRound || shard.getRound() < run.firstRound()) {
-          check(next.get(), shard, round, maskVersion, model);
-          positions.add(new Position(next.get(), shard));
-          shards++;
-        }
+        check(next.get(), shard, round, maskVersion, model);
+        positions.add(new Position(next.get(), shard));
+        shards++;
         partition.next();
       }
     }

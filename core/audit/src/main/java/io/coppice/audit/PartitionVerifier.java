@@ -53,8 +53,9 @@ final class PartitionVerifier implements AutoCloseable {
   private final RunDefinition run;
   private final int partition;
   private final PartitionShards own;
-  private final OptionalLong aggregatesFrom;
-  private boolean fromStart;
+
+  /** False once the updates of a round were skipped. */
+  private boolean fromStart = true;
 
   private PeekingCursor aggregates;
   private PeekingCursor importance;
@@ -81,19 +82,13 @@ final class PartitionVerifier implements AutoCloseable {
   /** An update and the aggregate that contains it. */
   private record Summand(Recomputed into, Contribution contribution) {}
 
-  /**
-   * @param aggregatesFrom offset in topic aggregates to start from; empty to start with the run
-   */
-  PartitionVerifier(
-      EvidenceSource source, RunDefinition run, int partition, OptionalLong aggregatesFrom) {
+  PartitionVerifier(EvidenceSource source, RunDefinition run, int partition) {
     this.source = source;
     this.run = run;
     this.partition = partition;
     this.own =
         PartitionShards.in(
             run.id(), run.definition().getSpread(), partition, source.partitions(Topic.UPDATES));
-    this.aggregatesFrom = aggregatesFrom;
-    this.fromStart = aggregatesFrom.isEmpty();
   }
 
   /**
@@ -115,7 +110,7 @@ final class PartitionVerifier implements AutoCloseable {
     }
     int uploads = own.count(round.count(ShardKind.IMPORTANCE));
     if (uploads > 0) {
-      openImportance(round.round());
+      openImportance();
       read(importance, Topic.IMPORTANCE, ShardKind.IMPORTANCE, round, uploads, found);
     }
     List<AggregateShard> shards = found.stream().map(f -> f.aggregate).toList();
@@ -149,28 +144,20 @@ final class PartitionVerifier implements AutoCloseable {
    */
   void checkEnd() {
     openAggregates();
-    openImportance(Integer.MAX_VALUE);
+    openImportance();
     aggregates.expectEnd("The run has no further aggregate.");
     importance.expectEnd("The run has no further aggregate.");
   }
 
   private void openAggregates() {
     if (aggregates == null) {
-      aggregates =
-          new PeekingCursor(
-              aggregatesFrom.isPresent()
-                  ? source.readFrom(run, Topic.AGGREGATES, partition, aggregatesFrom.getAsLong())
-                  : source.read(run, Topic.AGGREGATES, partition));
+      aggregates = new PeekingCursor(source.read(run, Topic.AGGREGATES, partition));
     }
   }
 
-  private void openImportance(int round) {
+  private void openImportance() {
     if (importance == null) {
       importance = new PeekingCursor(source.read(run, Topic.IMPORTANCE, partition));
-      if (!fromStart) {
-        importance.skipWhile(
-            next -> next.value() instanceof AggregateShard shard && shard.getRound() < round);
-      }
     }
   }
 

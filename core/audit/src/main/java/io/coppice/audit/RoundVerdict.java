@@ -11,8 +11,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
  * @param density of that mask
  * @param contributors updates that were counted
  * @param rejected submissions that were rejected since the previous round
- * @param aggregates shards that were recomputed; 0 if the round comes before the checkpoint to
- *     start from
+ * @param aggregates shards that were recomputed
  * @param voided aggregates that count as zero because their sum was out of range; only in private
  *     runs
  * @param updateBytes bytes of the updates that were summed

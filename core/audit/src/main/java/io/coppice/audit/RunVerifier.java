@@ -9,7 +9,6 @@ import io.coppice.run.ledger.Admission;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
@@ -43,21 +42,17 @@ public final class RunVerifier {
    * What to verify.
    *
    * @param toRound the last round; empty for all
-   * @param fromCheckpoint start from the newest checkpoint up to this round, without checking it;
-   *     empty to recompute everything
    * @param seal the first digits of a digest that a closed round or the run's end must have
    * @param threads that recompute sums, at least 1
    */
-  public record Options(
-      OptionalInt toRound, OptionalInt fromCheckpoint, Optional<String> seal, int threads) {
+  public record Options(OptionalInt toRound, Optional<String> seal, int threads) {
 
     /** Twice the processors, because some threads wait for the log. */
     public static final int DEFAULT_THREADS = 2 * Runtime.getRuntime().availableProcessors();
 
     /** Options that verify the whole run. */
     public static Options all() {
-      return new Options(
-          OptionalInt.empty(), OptionalInt.empty(), Optional.empty(), DEFAULT_THREADS);
+      return new Options(OptionalInt.empty(), Optional.empty(), DEFAULT_THREADS);
     }
   }
 
@@ -71,7 +66,6 @@ public final class RunVerifier {
 
   private int rounds;
   private int lastRound;
-  private int recomputedFrom;
   private long updates;
   private long rejected;
   private long aggregates;
@@ -97,7 +91,6 @@ public final class RunVerifier {
     this.listener = listener;
     this.outages = new Outages(run);
     this.lastRound = run.firstRound() - 1;
-    this.recomputedFrom = run.firstRound();
   }
 
   /**
@@ -105,24 +98,14 @@ public final class RunVerifier {
    *
    * @throws IllegalArgumentException if the run's policy is not installed, so its masks cannot be
    *     decided again
-   * @throws UnusableCheckpointException if there is no such checkpoint, or the policy needs earlier
-   *     rounds
    */
   public Verification verify() throws InterruptedException {
     Optional<Violation> violation = Optional.empty();
     Optional<String> link = Optional.empty();
     Optional<Diagnostic> growingSums = Optional.empty();
-    Optional<Checkpoints.Checkpoint> start = Optional.empty();
     try {
-      if (options.fromCheckpoint().isPresent()) {
-        LedgerVerifier.checkDefinition(source, run);
-        start =
-            Optional.of(CheckpointVerifier.find(source, run, options.fromCheckpoint().getAsInt()));
-        recomputedFrom = start.get().round();
-      }
-      int checkpointsFrom = start.isPresent() ? recomputedFrom + 1 : recomputedFrom;
       List<PeekingCursor> partitions = PeekingCursor.ofShards(source, run, Topic.CHECKPOINTS);
-      try (Pass pass = new Pass(start, new CheckpointVerifier(run, checkpointsFrom, partitions))) {
+      try (Pass pass = new Pass(partitions)) {
         pass.verify();
         growingSums = pass.growingSums();
       }
@@ -137,7 +120,6 @@ public final class RunVerifier {
         run.id(),
         rounds,
         lastRound,
-        recomputedFrom,
         updates,
         rejected,
         aggregates,
@@ -163,9 +145,8 @@ public final class RunVerifier {
    */
   static Pass withoutCheckpoints(
       EvidenceSource source, RunDefinition run, Optional<String> seal, int threads) {
-    Options options = new Options(OptionalInt.empty(), OptionalInt.empty(), seal, threads);
-    CheckpointVerifier none = new CheckpointVerifier(run, run.firstRound(), List.of());
-    return new RunVerifier(source, run, options, _ -> {}).new Pass(Optional.empty(), none);
+    Options options = new Options(OptionalInt.empty(), seal, threads);
+    return new RunVerifier(source, run, options, _ -> {}).new Pass(List.of());
   }
 
   /** One pass over the log. */
@@ -173,23 +154,16 @@ public final class RunVerifier {
     private final LedgerVerifier ledger = new LedgerVerifier(source, run);
     private final SubmissionVerifier submissions = new SubmissionVerifier(source, run);
     private final MaskVerifier masks = new MaskVerifier(source, run);
-    private final Optional<Checkpoints.Checkpoint> start;
     private final AggregateVerifier sums;
     private final CheckpointVerifier checkpoints;
     private final ModelFold fold;
 
-    /** The initial model; null until it is read. */
-    private float[] initial;
-
     private FoldedRound folded;
 
-    /**
-     * The digest that the next round must name; null if the last round's aggregates were not
-     * recomputed.
-     */
+    /** The digest of the last round's aggregates, which the next round must name. */
     private ByteBuffer aggregatesDigest = ByteBuffer.allocate(0);
 
-    /** The same without importance; null before the first recomputed round. */
+    /** The same without importance; null before the first round. */
     private ByteBuffer deltasDigest;
 
     /** Aggregates of the last round whose sum was out of range. */
@@ -199,17 +173,11 @@ public final class RunVerifier {
     private int summedFrom = Integer.MIN_VALUE;
 
     /**
-     * @param start the checkpoint to start from; empty for the initial model
+     * @param partitions of the checkpoints; empty to verify none
      */
-    Pass(Optional<Checkpoints.Checkpoint> start, CheckpointVerifier checkpoints) {
-      this.start = start;
-      this.sums =
-          new AggregateVerifier(
-              source,
-              run,
-              start.map(Checkpoints.Checkpoint::aggregatePositions),
-              options.threads());
-      this.checkpoints = checkpoints;
+    Pass(List<PeekingCursor> partitions) {
+      this.sums = new AggregateVerifier(source, run, options.threads());
+      this.checkpoints = new CheckpointVerifier(run, partitions);
       this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
     }
 
@@ -286,9 +254,6 @@ public final class RunVerifier {
       if (masks.published() == null) {
         begin();
       }
-      if (round.round() == recomputedFrom && !fold.hasModel()) {
-        beginFold();
-      }
       checkCommitments(round);
       UpdateShape shape = run.shape(round.round(), masks.published());
       if (closed.getDeltaShards() != shape.deltaShards()
@@ -298,27 +263,22 @@ public final class RunVerifier {
       }
       Map<String, UpdateSubmitted> contributed =
           submissions.verify(round, new Admission(run, masks.published(), round.round()));
-      Aggregates summed = Aggregates.NONE;
       double density = masks.published().getDensity();
       int decidedBefore = masksDecided;
       long shardsBefore = checkpointShards;
-      if (round.round() >= recomputedFrom) {
-        checkStarts(round, contributed);
-        summed =
-            sums.verify(RoundEvidence.of(round, shape, contributed), round.round() >= summedFrom);
-        sums.checkFactors(round);
-        aggregatesDigest = summed.digest();
-        voided = summed.voided();
-        if (run.hasDifferentialPrivacy() && voided == 0 && closed.getDropped() == null) {
-          noise.add(run, closed, summed.shards());
-        }
-        checkpoints.verifyPositions(round.round(), summed.firstOffsets());
-        fold(closed, contributed, summed.shards());
-        deltasDigest = folded.deltas();
-        compareModel(round.round() + 1);
-      } else {
-        aggregatesDigest = null;
+      checkStarts(round, contributed);
+      Aggregates summed =
+          sums.verify(RoundEvidence.of(round, shape, contributed), round.round() >= summedFrom);
+      sums.checkFactors(round);
+      aggregatesDigest = summed.digest();
+      voided = summed.voided();
+      if (run.hasDifferentialPrivacy() && voided == 0 && closed.getDropped() == null) {
+        noise.add(run, closed, summed.shards());
       }
+      checkpoints.verifyPositions(round.round(), summed.firstOffsets());
+      fold(closed, contributed, summed.shards());
+      deltasDigest = folded.deltas();
+      compareModel(round.round() + 1);
       readMaskAfter(round, contributed);
       account(
           round,
@@ -330,12 +290,11 @@ public final class RunVerifier {
     }
 
     private void begin() {
-      initial = InitialVerifier.read(source, run);
+      float[] initial = InitialVerifier.read(source, run);
       masks.readInitial(initial);
       fold.onMask(masks.published());
-      if (recomputedFrom == run.firstRound()) {
-        beginFold();
-      }
+      fold.restore(run.firstRound(), 0, initial);
+      compareModel(run.firstRound());
     }
 
     private void checkCommitments(ClosedRound round) {
@@ -352,7 +311,7 @@ public final class RunVerifier {
         throw Violation.at(
             round.record(), "maskDigest", "This is not the digest of the mask in force.");
       }
-      if (aggregatesDigest != null && !closed.getAggregatesDigest().equals(aggregatesDigest)) {
+      if (!closed.getAggregatesDigest().equals(aggregatesDigest)) {
         throw Violation.at(
             round.record(),
             "aggregatesDigest",
@@ -365,7 +324,7 @@ public final class RunVerifier {
             "deltasDigest",
             "The digest does not match the previous round's deltas.");
       }
-      if (aggregatesDigest != null && lastRound >= summedFrom && closed.getVoided() != voided) {
+      if (lastRound >= summedFrom && closed.getVoided() != voided) {
         throw Violation.at(
             round.record(),
             "voided",
@@ -414,26 +373,12 @@ public final class RunVerifier {
       if (initial) {
         UpdateSubmitted proposal = contributed.values().iterator().next();
         masks.verifyProposed(proposal.getAgentId(), proposal.getProposedMask());
-      }
-      boolean recomputed = round.round() >= recomputedFrom;
-      if (recomputed && !initial) {
+      } else {
         masks.verifyDecision(folded);
         masksDecided++;
       }
       fold.onMask(masks.published());
-      if (!recomputed) {
-        return;
-      }
       compareModel(effective);
-    }
-
-    private void beginFold() {
-      if (start.isPresent()) {
-        fold.restore(recomputedFrom, start.get().maskVersion(), start.get().values());
-      } else {
-        fold.restore(recomputedFrom, 0, initial);
-        compareModel(recomputedFrom);
-      }
     }
 
     /** Also remembers the model: agents may have begun with a checkpoint that has been deleted. */
@@ -452,7 +397,7 @@ public final class RunVerifier {
         checkNotCutOff();
         return;
       }
-      if (aggregatesDigest != null && !end.getAggregatesDigest().equals(aggregatesDigest)) {
+      if (!end.getAggregatesDigest().equals(aggregatesDigest)) {
         throw Violation.at(
             ledger.finishedRecord(),
             "aggregatesDigest",
@@ -461,10 +406,8 @@ public final class RunVerifier {
       if (masks.published() == null && masks.hasNext()) {
         begin(); // the run was finished before its first round
       }
-      if (lastRound >= recomputedFrom || rounds == 0) {
-        sums.checkEnd();
-        checkpoints.checkEnd();
-      }
+      sums.checkEnd();
+      checkpoints.checkEnd();
       masks.checkEnd();
       withoutVerdict = submissions.countWithoutVerdict();
       finished = true;
@@ -485,7 +428,7 @@ public final class RunVerifier {
       round
           .closed()
           .getContributors()
-          .forEach(c -> signedPast.addUpdate(contributed.get(c.getAgentId()), recomputedFrom));
+          .forEach(c -> signedPast.addUpdate(contributed.get(c.getAgentId())));
       updates += round.closed().getContributors().size();
       rejected += round.rejections().size();
       aggregates += summed.shards().size();
@@ -511,9 +454,6 @@ public final class RunVerifier {
      * off.
      */
     private void checkNotCutOff() throws InterruptedException {
-      if (lastRound < recomputedFrom - 1) {
-        throw cutOff("there is a checkpoint before round " + recomputedFrom);
-      }
       Optional<LogRecord> more = sums.more();
       if (more.isPresent() && !ledger.hasGrown()) {
         throw cutOff(more.get().position() + " is an aggregate of a later round");

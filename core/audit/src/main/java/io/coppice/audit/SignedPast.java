@@ -28,7 +28,7 @@ public final class SignedPast {
   }
 
   /** Adds a counted update. */
-  void addUpdate(UpdateSubmitted update, int recomputedFrom) {
+  void addUpdate(UpdateSubmitted update) {
     Basis basis = update.getBasis();
     if (!update.getSignature().hasRemaining()) {
       unsigned++;
@@ -36,9 +36,7 @@ public final class SignedPast {
     }
     lastRound = update.getRound();
     boolean isCompared = update.getBlinding() != null; // with the model of each round
-    if (!isCompared
-        && basis.getFirstRound() >= recomputedFrom
-        && !models.contains(basis.getFirstModel())) {
+    if (!isCompared && !models.contains(basis.getFirstModel())) {
       otherModels++;
       firstOther = firstOther == null ? update.getAgentId() : firstOther;
     }

@@ -15,8 +15,6 @@ import java.util.stream.Stream;
  * @param runId the run
  * @param rounds verified rounds
  * @param lastRound the last verified round; one before the run's first if there is none
- * @param recomputedFrom the first round that was recomputed; for earlier ones, only ledger and
- *     submissions were checked
  * @param updates updates that were counted in these rounds
  * @param rejected submissions that were rejected
  * @param aggregates shards that were recomputed
@@ -40,7 +38,6 @@ public record Verification(
     @JsonProperty("run") String runId,
     int rounds,
     int lastRound,
-    int recomputedFrom,
     long updates,
     long rejected,
     long aggregates,

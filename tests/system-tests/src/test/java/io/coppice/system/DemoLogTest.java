@@ -202,7 +202,7 @@ class DemoLogTest {
         .endsWith("Run second is verified so far: no round is closed yet.\n");
     refused(
         onLog("audit", "verify", "--to-round", "0"),
-        "--seal, --to-round and --from-checkpoint need the name of one run: " + run);
+        "--seal and --to-round need the name of one run: " + run);
   }
 
   private void reportsErrorsInOneSentence(Path bundle) throws IOException {
@@ -336,7 +336,10 @@ class DemoLogTest {
 
     Path onnx = temporary.resolve("model.ONNX");
     CommandRun run = export(onnx);
-    assertThat(run.out().lines()).first().asString().contains("after round 1: lenet5, mask 1, density 0.");
+    assertThat(run.out().lines())
+        .first()
+        .asString()
+        .contains("after round 1: lenet5, mask 1, density 0.");
     assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
     CommandRun alone = CommandRun.of(with(predict, "--model=" + onnx));
     assertThat(alone.exitCode()).isZero();

@@ -343,7 +343,7 @@ class TamperTest {
   }
 
   @Test
-  void doesNotStartFromAForeignCheckpoint() throws Exception {
+  void findsAMalformedCheckpoint() throws Exception {
     LogRecord checkpoint = checkpoint(c -> c.getRound() == ROUNDS && c.getShard() == 0);
     List<Consumer<CheckpointShard>> forgeries =
         List.of(
@@ -353,11 +353,7 @@ class TamperTest {
     for (Consumer<CheckpointShard> forgery : forgeries) {
       MemoryEvidence log = original.copy();
       changeWithDigest(checkpoint, forgery).accept(log);
-      assertThat(
-              log.verify(options(OptionalInt.empty(), OptionalInt.of(ROUNDS)))
-                  .violation()
-                  .orElseThrow()
-                  .getMessage())
+      assertThat(log.verify().violation().orElseThrow().getMessage())
           .startsWith(checkpoint.position() + ", field ");
     }
   }
@@ -468,8 +464,7 @@ class TamperTest {
     assertThat(unfinished.finished()).isFalse();
 
     RunVerifier.Options sealed =
-        new RunVerifier.Options(
-            OptionalInt.empty(), OptionalInt.empty(), Optional.of(seal.substring(0, 16)), 1);
+        new RunVerifier.Options(OptionalInt.empty(), Optional.of(seal.substring(0, 16)), 1);
     assertThat(original.verify(sealed).holds()).isTrue();
     assertThat(log.verify(sealed).violation().orElseThrow().what())
         .contains("No entry up to round 4 has the digest " + seal.substring(0, 16));
@@ -478,48 +473,21 @@ class TamperTest {
   // Parts of a run
 
   @Test
-  void verifiesUpToARoundAndFromACheckpoint() throws Exception {
-    Verification part = original.verify(options(OptionalInt.of(ROUND), OptionalInt.empty()));
+  void verifiesUpToARound() throws Exception {
+    Verification part = original.verify(upTo(ROUND));
     assertThat(part.violation()).isEmpty();
     assertThat(part.lastRound()).isEqualTo(ROUND);
     assertThat(part.finished()).isFalse();
 
-    Verification rest = original.verify(options(OptionalInt.empty(), OptionalInt.of(ROUNDS - 1)));
-    assertThat(rest.violation()).isEmpty();
-    assertThat(rest.finished()).isTrue();
-    assertThat(rest.recomputedFrom()).isBetween(1, ROUNDS - 1);
-    assertThat(rest.rounds()).isEqualTo(ROUNDS);
-    assertThat(rest.head()).isEqualTo(seal);
-    assertThat(rest.updateBytes()).isPositive();
-
     MemoryEvidence late = original.copy();
     LogRecord update = update(ROUNDS - 1, AGENT, 3);
     change(update, (UpdateShard u) -> flip(u.getValues(), 5)).accept(late);
-    assertThat(late.verify(options(OptionalInt.of(ROUNDS - 2), OptionalInt.empty())).violation())
-        .isEmpty();
-    assertThat(
-            late.verify(options(OptionalInt.empty(), OptionalInt.of(ROUNDS - 1)))
-                .violation()
-                .orElseThrow()
-                .getMessage())
-        .startsWith(update.position());
-
-    MemoryEvidence cut = original.copy();
-    cut.truncate(closed(0));
-    Violation missing =
-        cut.verify(options(OptionalInt.empty(), OptionalInt.of(ROUNDS - 1)))
-            .violation()
-            .orElseThrow();
-    assertThat(missing.topic()).isEqualTo(Topic.ROUNDS);
-    assertThat(missing.what())
-        .isEqualTo(
-            "The ledger ends with round -1, but there is a checkpoint before round "
-                + rest.recomputedFrom()
-                + ".");
+    assertThat(late.verify(upTo(ROUNDS - 2)).violation()).isEmpty();
+    assertThat(late.verify().violation().orElseThrow().getMessage()).startsWith(update.position());
   }
 
-  private static RunVerifier.Options options(OptionalInt to, OptionalInt from) {
-    return new RunVerifier.Options(to, from, Optional.empty(), 2);
+  private static RunVerifier.Options upTo(int round) {
+    return new RunVerifier.Options(OptionalInt.of(round), Optional.empty(), 2);
   }
 
   // Places

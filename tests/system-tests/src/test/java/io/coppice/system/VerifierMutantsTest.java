@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import io.coppice.audit.RunVerifier;
-import io.coppice.audit.UnusableCheckpointException;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.run.RunDefinition;
@@ -65,7 +64,6 @@ class VerifierMutantsTest {
   private RunDefinition run;
   private MemoryEvidence original;
   private RunVerifier.Options sealed;
-  private RunVerifier.Options fromCheckpoint;
 
   @BeforeEach
   void open(LocalCluster shared) {
@@ -109,13 +107,8 @@ class VerifierMutantsTest {
         records.put(topic, original.all(topic));
       }
     }
-    sealed =
-        new RunVerifier.Options(
-            OptionalInt.empty(), OptionalInt.empty(), Optional.of(original.verify().head()), 1);
+    sealed = new RunVerifier.Options(OptionalInt.empty(), Optional.of(original.verify().head()), 1);
     assertThat(original.verify(sealed).violation()).isEmpty();
-    fromCheckpoint =
-        new RunVerifier.Options(OptionalInt.empty(), OptionalInt.of(3), Optional.empty(), 1);
-    assertThat(original.verify(fromCheckpoint).recomputedFrom()).isPositive();
   }
 
   /** Not in parallel: mutants share the records, and Avro moves a buffer while it copies it. */
@@ -136,9 +129,6 @@ class VerifierMutantsTest {
       LogRecord record = of.get(random.nextInt(of.size()));
       Raw raw = raw(serdes, record);
       Mutant mutant = mutator.mutate(raw);
-      if (i % 10 == 0) {
-        neverFailsFromACheckpoint(record, mutant);
-      }
       if (isReported(record, raw, mutant)) {
         reported++;
       }
@@ -175,20 +165,6 @@ class VerifierMutantsTest {
       missed.add(what);
     }
     return false;
-  }
-
-  private void neverFailsFromACheckpoint(LogRecord record, Mutant mutant) {
-    MemoryEvidence log = original.copy();
-    replace(log, record, decode(record, mutant.raw()));
-    try {
-      if (log.find(Optional.of(run.id())).isPresent()) {
-        assertThat(log.verify(fromCheckpoint)).isNotNull();
-      }
-    } catch (UnusableCheckpointException e) {
-      assertThat(record.topic()).isEqualTo(Topic.CHECKPOINTS);
-    } catch (InterruptedException | RuntimeException e) {
-      fail(record.position() + " " + mutant.kind() + " " + mutant.change(), e);
-    }
   }
 
   /**

@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RoundVerdict;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.SignedPast;
-import io.coppice.audit.UnusableCheckpointException;
 import io.coppice.audit.Verification;
 import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.FileFault;
@@ -51,9 +50,6 @@ final class AuditVerifyCommand extends Subcommand {
   @Option(names = "--to-round", paramLabel = "ROUND")
   private Integer toRound;
 
-  @Option(names = "--from-checkpoint", paramLabel = "ROUND")
-  private Integer fromCheckpoint;
-
   @Option(names = "--seal", paramLabel = "DIGEST")
   private String seal;
 
@@ -93,9 +89,9 @@ final class AuditVerifyCommand extends Subcommand {
     if (runId != null || open.bundle().isPresent() || all.isEmpty()) {
       return List.of(open.run(runId));
     }
-    if (all.size() > 1 && (seal != null || toRound != null || fromCheckpoint != null)) {
+    if (all.size() > 1 && (seal != null || toRound != null)) {
       throw UserError.badInput(
-          "--seal, --to-round and --from-checkpoint need the name of one run: %s.",
+          "--seal and --to-round need the name of one run: %s.",
           all.stream().map(RunDefinition::id).collect(Collectors.joining(", ")));
     }
     return all;
@@ -121,8 +117,6 @@ final class AuditVerifyCommand extends Subcommand {
                 (verdict.round() - run.firstRound() + 1.0) / (last - run.firstRound() + 1.0));
           };
       result = new RunVerifier(source, run, options, listener).verify();
-    } catch (UnusableCheckpointException e) {
-      throw UserError.badInput(e, "--from-checkpoint " + fromCheckpoint + ": " + e.getMessage());
     }
     double seconds = (System.nanoTime() - start) / 1e9;
     if (json) {
@@ -147,7 +141,6 @@ final class AuditVerifyCommand extends Subcommand {
     UserError.checkAtLeast("--to-round", toRound, -1);
     return new RunVerifier.Options(
         toRound == null ? OptionalInt.empty() : OptionalInt.of(toRound),
-        fromCheckpoint == null ? OptionalInt.empty() : OptionalInt.of(fromCheckpoint),
         Optional.ofNullable(seal).map(digest -> digest.toLowerCase(Locale.ROOT)),
         RunVerifier.Options.DEFAULT_THREADS);
   }
@@ -160,7 +153,7 @@ final class AuditVerifyCommand extends Subcommand {
                 "%-15s verified %11s %9s   mask %d density %.4f",
                 Figures.round(verdict.round()),
                 Figures.count(verdict.contributors(), "update"),
-                verdict.aggregates() == 0 ? "(ledger)" : Figures.bytes(verdict.updateBytes()),
+                Figures.bytes(verdict.updateBytes()),
                 verdict.maskVersion(),
                 verdict.density()));
     if (verdict.newDensity() != null) {
@@ -209,11 +202,6 @@ final class AuditVerifyCommand extends Subcommand {
         Figures.count(result.aggregates(), "aggregate"),
         Figures.count(result.masks(), "mask"),
         Figures.count(result.checkpoints(), "checkpoint shard"));
-    if (result.recomputedFrom() > run.firstRound()) {
-      out.printf(
-          "Before round %d, only the ledger and the submissions were checked.%n",
-          result.recomputedFrom());
-    }
     out.printf(
         "%s of updates in %s, %s per second.%n",
         Figures.bytes(result.updateBytes()),

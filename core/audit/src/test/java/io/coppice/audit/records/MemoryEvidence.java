@@ -148,8 +148,7 @@ public final class MemoryEvidence implements EvidenceSource {
 
   /** The result of the audit. */
   public Verification verify() throws InterruptedException {
-    return verify(
-        new RunVerifier.Options(OptionalInt.empty(), OptionalInt.empty(), Optional.empty(), 1));
+    return verify(new RunVerifier.Options(OptionalInt.empty(), Optional.empty(), 1));
   }
 
   public Verification verify(RunVerifier.Options options) throws InterruptedException {
