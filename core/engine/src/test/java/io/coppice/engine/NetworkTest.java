@@ -18,6 +18,7 @@ import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.ReferenceNetwork;
 import io.coppice.engine.nn.Shape;
+import io.coppice.engine.nn.TestNetworks;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -518,7 +519,7 @@ class NetworkTest {
   @ParameterizedTest
   @ValueSource(strings = {"lenet5", "mlp", "conv4", "dscnn"})
   void everyNamedNetworkMatchesTheReference(String name) {
-    Architecture architecture = new Architecture(name, 1, 36, 36, 10);
+    Architecture architecture = TestNetworks.of(name, 1, 36, 36, 10);
     float[] parameters = InitialParameters.of(architecture, 3);
     float[] images = draw(new Random(1)::nextGaussian, 3 * 36 * 36);
     Mask mask = randomMask(architecture.stack(), new Random(2), DENSITIES_WITH_VARIANCE);

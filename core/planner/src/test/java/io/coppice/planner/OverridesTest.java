@@ -207,8 +207,8 @@ class OverridesTest {
 
   @Test
   void runningStatisticsAreNeverQuantised() {
-    assertThat(run("model: {network: dscnn}").getEncoding().getBits()).isZero();
-    assertThatThrownBy(() -> run("{model: {network: dscnn}, encoding: {bits: 8}}"))
+    assertThat(run("model: {network: resnet18}").getEncoding().getBits()).isZero();
+    assertThatThrownBy(() -> run("{model: {network: resnet18}, encoding: {bits: 8}}"))
         .hasMessageContaining("it must be 0 with batch norm");
   }
 

@@ -31,7 +31,7 @@ final class RandomFile {
     values.put("rounds", String.valueOf(rounds));
     maybe("run", pick("a", "run-1", "7"));
     maybe("seed", String.valueOf(random.nextLong() / 100));
-    String network = pick("lenet5", "mlp", "conv2", "conv4", "dscnn");
+    String network = pick("lenet5", "mlp", "conv2", "conv4", "resnet18");
     values.put("model.network", network);
     maybe("model.input", pick("[1, 28, 28]", "[3, 32, 32]"));
     maybe("model.classes", String.valueOf(between(2, 100)));

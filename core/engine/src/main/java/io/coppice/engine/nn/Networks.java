@@ -3,7 +3,6 @@ package io.coppice.engine.nn;
 import io.coppice.engine.nn.Initialisation.Fan;
 import io.coppice.engine.nn.LayerSpec.BatchNorm;
 import io.coppice.engine.nn.LayerSpec.Convolution;
-import io.coppice.engine.nn.LayerSpec.DepthwiseConvolution;
 import io.coppice.engine.nn.LayerSpec.Flatten;
 import io.coppice.engine.nn.LayerSpec.GlobalAveragePool;
 import io.coppice.engine.nn.LayerSpec.Linear;
@@ -25,7 +24,6 @@ final class Networks {
           Map.ofEntries(
               Map.entry("conv2", Networks::conv2),
               Map.entry("conv4", Networks::conv4),
-              Map.entry("dscnn", Networks::dscnn),
               Map.entry("elastic", Networks::elastic),
               Map.entry("lenet5", Networks::lenet5),
               Map.entry("logistic", Networks::logistic),
@@ -142,35 +140,6 @@ final class Networks {
                     prefix + "downsample.0", outputs, 1, stride, 0, false, false, RESNET),
                 new BatchNorm(prefix + "downsample.1"))
             : List.of());
-  }
-
-  /**
-   * A depthwise separable network for small images: the small DS-CNN of Zhang et al., "Hello Edge:
-   * Keyword Spotting on Microcontrollers", 2017, with 64 channels, the stride in the first
-   * convolution, and four blocks.
-   */
-  private static List<LayerSpec> dscnn(Shape input, int classes) {
-    int channels = 64;
-    List<LayerSpec> layers = new ArrayList<>();
-    layers.add(new Convolution("conv1", channels, 3, 2, 1, false, true, KaimingUniform.DEFAULT));
-    layers.add(new BatchNorm("bn1"));
-    layers.add(new Relu());
-    for (int block = 1; block <= 4; block++) {
-      String prefix = "block" + block + ".";
-      layers.add(
-          new DepthwiseConvolution(prefix + "depthwise", 3, 1, 1, false, KaimingUniform.DEFAULT));
-      layers.add(new BatchNorm(prefix + "bn1"));
-      layers.add(new Relu());
-      layers.add(
-          new Convolution(
-              prefix + "pointwise", channels, 1, 1, 0, false, true, KaimingUniform.DEFAULT));
-      layers.add(new BatchNorm(prefix + "bn2"));
-      layers.add(new Relu());
-    }
-    layers.add(new GlobalAveragePool());
-    layers.add(new Flatten());
-    layers.add(new Linear("fc", classes, KaimingUniform.DEFAULT));
-    return layers;
   }
 
   /**

@@ -36,7 +36,7 @@ class ArchitectureTest {
       int prunable,
       int learned,
       int runningStatistics) {
-    ParameterLayout layout = new Architecture(network, channels, side, side, classes).layout();
+    ParameterLayout layout = TestNetworks.of(network, channels, side, side, classes).layout();
     assertThat(layout.prunableSize()).isEqualTo(prunable);
     assertThat(size(layout, true)).isEqualTo(learned);
     assertThat(size(layout, false)).isEqualTo(runningStatistics);
@@ -61,7 +61,7 @@ class ArchitectureTest {
     "vgg11, 32, 1024 256 64 64 16 16 4 4 1 1 1"
   })
   void outputsShrinkFromLayerToLayer(String network, int side, String positions) {
-    int[] found = new Architecture(network, 3, side, side, 10).outputPositions();
+    int[] found = TestNetworks.of(network, 3, side, side, 10).outputPositions();
     assertThat(Arrays.stream(found).mapToObj(String::valueOf).collect(Collectors.joining(" ")))
         .isEqualTo(positions);
   }
@@ -90,7 +90,7 @@ class ArchitectureTest {
   @ParameterizedTest
   @CsvSource({"conv4, 1, 28", "resnet18, 1, 28", "resnet18, 3, 32", "vgg11, 1, 70", "dscnn, 1, 5"})
   void acceptsOtherImageSizes(String network, int channels, int side) {
-    Architecture architecture = new Architecture(network, channels, side, side + 1, 7);
+    Architecture architecture = TestNetworks.of(network, channels, side, side + 1, 7);
     assertThat(architecture.stack().output()).isEqualTo(new Shape(7, 1, 1));
   }
 
@@ -98,7 +98,7 @@ class ArchitectureTest {
   void unknownNetworkNamesTheKnownOnes() {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
-            "There is no network \"resnet\"; choose from conv2, conv4, dscnn, elastic, lenet5, logistic,"
+            "There is no network \"resnet\"; choose from conv2, conv4, elastic, lenet5, logistic,"
                 + " mlp, resnet18, shallow, tabular, vgg11.");
   }
 
@@ -138,7 +138,7 @@ class ArchitectureTest {
   @Tag("slow")
   void initialParametersFillTheRangeOfTheirLayer(
       String network, String layer, Role role, double bound) {
-    Architecture architecture = new Architecture(network, 3, 32, 32, 10);
+    Architecture architecture = TestNetworks.of(network, 3, 32, 32, 10);
     double[] values = values(architecture, InitialParameters.of(architecture, 11), layer, role);
     double tolerance = bound * 24 / values.length + 1e-5; // 1 seed in 10,000 falls outside
     assertThat(Arrays.stream(values).max().orElseThrow())

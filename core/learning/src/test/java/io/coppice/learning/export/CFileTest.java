@@ -11,7 +11,6 @@ import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.Target;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Axis;
@@ -19,6 +18,7 @@ import io.coppice.engine.nn.KaimingUniform;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
+import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.training.Predictor;
 import io.coppice.testing.Repository;
 import java.io.File;
@@ -76,7 +76,7 @@ class CFileTest {
   @ParameterizedTest
   @CsvSource({"lenet5, false", "lenet5, true", "dscnn, true", "conv4, false"})
   void computesWhatTheEngineComputes(String network, boolean int8) throws Exception {
-    compare(CompactModel.of(TestModels.of(new Architecture(network, 1, 28, 28, 10), 3)), int8);
+    compare(CompactModel.of(TestModels.of(TestNetworks.of(network, 1, 28, 28, 10), 3)), int8);
   }
 
   @ParameterizedTest
@@ -193,8 +193,7 @@ class CFileTest {
   @CsvSource({"lenet5, false", "lenet5, true", "dscnn, true"})
   void runsOnACortexM4WithoutAnyLibrary(String network, boolean int8) throws Exception {
     onCortex = true;
-    TrainedModel model =
-        CompactModel.of(TestModels.of(new Architecture(network, 1, 28, 28, 10), 3));
+    TrainedModel model = CompactModel.of(TestModels.of(TestNetworks.of(network, 1, 28, 28, 10), 3));
     compare(model, int8);
 
     run(CORTEX_M4 + " -c net.c");
@@ -251,12 +250,7 @@ class CFileTest {
     List<String> lines = compileAndRun("main.c");
 
     try (Predictor engine =
-        new Predictor(
-                model.architecture(),
-                model.loss(),
-                model.parameters(),
-                model.mask(),
-                1)
+        new Predictor(model.architecture(), model.loss(), model.parameters(), model.mask(), 1)
             .calibrated(model.offsets())) {
       engine.read(prepared);
       engine.compute();

@@ -16,7 +16,7 @@ import io.coppice.engine.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
-import io.coppice.learning.export.OnnxFile.Variant;
+import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.pruning.Growth;
 import io.coppice.pruning.UnitMasks;
@@ -61,7 +61,7 @@ class CompactModelTest {
     }
     return Stream.concat(
         Stream.of("conv4", "dscnn", "lenet5", "mlp", "resnet18", "vgg11")
-            .map(name -> new Architecture(name, 3, 32, 32, 10)),
+            .map(name -> TestNetworks.of(name, 3, 32, 32, 10)),
         imported.stream().map(file -> OnnxNetwork.read(file).architecture()));
   }
 

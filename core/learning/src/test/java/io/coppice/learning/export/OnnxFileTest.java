@@ -28,6 +28,7 @@ import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
+import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
@@ -81,7 +82,7 @@ class OnnxFileTest {
   void onnxRuntimeComputesTheSameLogits(
       String network, int channels, int height, int width, int classes) throws Exception {
     TrainedModel model =
-        TestModels.of(new Architecture(network, channels, height, width, classes), 3);
+        TestModels.of(TestNetworks.of(network, channels, height, width, classes), 3);
     try (OrtSession session = RUNTIME.createSession(write(model).toString())) {
       for (int batch : new int[] {1, 5}) {
         computesTheSame(
@@ -179,7 +180,7 @@ class OnnxFileTest {
 
   @Test
   void initialisersHaveZerosForPrunedWeights() throws Exception {
-    TrainedModel model = TestModels.of(new Architecture("dscnn", 1, 12, 10, 4), 3);
+    TrainedModel model = TestModels.of(TestNetworks.of("dscnn", 1, 12, 10, 4), 3);
     List<TensorProto> initialisers =
         ModelProto.parseFrom(Files.readAllBytes(write(model))).getGraph().getInitializerList();
     assertThat(initialisers)

@@ -11,6 +11,7 @@ import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
@@ -32,7 +33,7 @@ class FittingNetworkTest {
   /** With flattening, residual blocks, depthwise convolutions, normalisation and concatenation. */
   static Stream<Architecture> networks() {
     return Stream.concat(
-        Stream.of("lenet5", "conv4", "dscnn").map(name -> new Architecture(name, 1, 16, 16, 3)),
+        Stream.of("lenet5", "conv4", "dscnn").map(name -> TestNetworks.of(name, 1, 16, 16, 3)),
         Stream.of("resnet8", "mobilenetv2_small", "cnn_densely_connected", "mlp_layernorm_gelu")
             .map(name -> Path.of("src", "test", "resources", "onnx", name + ".onnx"))
             .map(file -> OnnxNetwork.read(file).architecture()));

@@ -13,7 +13,6 @@ import io.coppice.learning.training.LocalUpdate;
 import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
-import io.coppice.schemas.Regrow;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import java.time.Instant;
@@ -105,7 +104,7 @@ class OptimiserTest {
     Arrays.fill(ones, 1);
     Optimiser optimiser = started(run, full);
     float[] first = step(optimiser, ones);
-optimiser.use(even);
+    optimiser.use(even);
     optimiser.use(full);
     float[] step = step(optimiser, ones);
     ParameterTensor weight = run.layout().prunable().getFirst();
@@ -138,7 +137,7 @@ optimiser.use(even);
 
   @Test
   void statisticsTakeTheMean() {
-    RunDefinition run = drafted("model.network=dscnn", "training.server-optimiser=adam");
+    RunDefinition run = drafted("model.network=resnet18", "training.server-optimiser=adam");
     Mask full = Mask.full(run.layout());
     float[] mean = mean(full, 0);
     float[] step = step(started(run, full), mean);
