@@ -96,7 +96,7 @@ class OlderDirectoryTest {
     RunDefinition run =
         RunDefinition.of(
             Definitions.run("again")
-                .setArchitecture(new Architecture("shallow", stored.input(), 2))
+                .setArchitecture(new Architecture("mlp", stored.input(), 2))
                 .setData(LogData.write(stored.data()))
                 .build(),
             0);
