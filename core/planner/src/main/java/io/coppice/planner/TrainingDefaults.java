@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.BATCH;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
@@ -77,7 +78,7 @@ public final class TrainingDefaults {
       return;
     }
     Dataset own = facts.data().get().own();
-    int agents = draft.get(AGENTS).orElseGet(() -> AGENTS.fallback().apply(null));
+    int agents = draft.get(AGENTS).orElse(DEFAULT_AGENTS);
     if (areRows(own) && NoiseDefaults.suit(draft)) {
       NoiseDefaults.chooseTraining(draft);
     } else if (facts.simulation().isPresent() && !draft.isPrivate()) {

@@ -39,6 +39,14 @@ public interface Algorithm {
     return List.of();
   }
 
+  /**
+   * Defaults that depend on earlier settings, each as {@code SETTING.otherwise(run -> ...)}. The
+   * run is complete only up to that setting.
+   */
+  default List<Setting<?>> dependentDefaults() {
+    return List.of();
+  }
+
   /** The number of rounds, if the algorithm decides it. Only data and policy are defined yet. */
   default OptionalInt rounds(TrainingRun run) {
     return OptionalInt.empty();

@@ -165,7 +165,7 @@ public final class DataSettings {
   }
 
   /** Whether the run predicts a number. Its model and its training need other defaults. */
-  static boolean hasTarget(TrainingRun run) {
+  public static boolean hasTarget(TrainingRun run) {
     return data(run).getTargetMean() != null;
   }
 

@@ -59,9 +59,6 @@ public final class Settings {
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
   private static final double USUAL_RANGE = 16;
 
-  /** Clipped gradients need less, so their 16 bits can be finer. */
-  private static final double CLIPPED_RANGE = 4;
-
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
@@ -70,6 +67,8 @@ public final class Settings {
    * with a lower quorum, so agents and keepers need no limit of their own.
    */
   public static final int MIN_PARTNERS = 3;
+
+  public static final int DEFAULT_AGENTS = 10;
 
   private static final long MINUTE_MILLIS = 60_000;
 
@@ -192,7 +191,7 @@ public final class Settings {
           Setting.of(
                   "agents.expected",
                   atLeast(1),
-                  10,
+                  DEFAULT_AGENTS,
                   "Round 0 opens when this many agents have joined")
               .in("participation.expectedAgents")
               .alwaysShown());
@@ -386,9 +385,7 @@ public final class Settings {
                   "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
               .otherwise(
                   run ->
-                      (RunDefinition.hasDifferentialPrivacy(run)
-                              ? RECORDS_RANGE
-                              : RunDefinition.isSteered(run) ? CLIPPED_RANGE : USUAL_RANGE)
+(RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
                           * run.getTraining().getLearningRate()));
 
   public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
@@ -449,7 +446,7 @@ public final class Settings {
           Setting.optional(
                   "evaluation.patience",
                   atLeast(0),
-                  "15, or a fifth of the rounds; 0 if you give rounds or privacy.epsilon",
+                  "15, or a fifth of the rounds; 0 if you change rounds, or give privacy.epsilon",
                   "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never")
               .otherwise(_ -> 0));
 
@@ -522,8 +519,7 @@ public final class Settings {
                   "pruning.max-width",
                   WIDTHS,
                   "128",
-                  "Most neurons per layer that the network of a table may grow to; lower it for weak devices")
-              .otherwise(run -> RunDefinition.isSteered(run) ? Steering.MAX_WIDTH : null));
+                  "Most neurons per layer that the network of a table may grow to; lower it for weak devices"));
 
   public static final Setting<Integer> WIDTH =
       add(
@@ -531,12 +527,7 @@ public final class Settings {
                   "pruning.width",
                   WIDTHS,
                   "64; 32 below 1,000 rows; in a series, that of the earlier model",
-                  "Neurons per layer that the network of a table starts with")
-              .otherwise(
-                  run ->
-                      RunDefinition.isSteered(run)
-                          ? Math.min(64, run.getPruning().getMaxWidth())
-                          : null));
+                  "Neurons per layer that the network of a table starts with"));
 
   public static final Setting<Regrow> REGROW =
       add(
@@ -648,9 +639,9 @@ public final class Settings {
           Setting.optional(
                   "encoding.bits",
                   choice(Map.of("0", 0, "4", 4, "8", 8)),
-                  "8; 0 with another encoding, privacy.epsilon, batch norm, or an .npz model",
+                  "8; 0 with float32, privacy.epsilon, batch norm, or an .npz model",
                   "Quantises updates and aggregates to so many bits, private updates to 16; 0: off")
-              .otherwise(Settings::bits));
+              .otherwise(_ -> 0));
 
   public static final Setting<TensorEncoding> IMPORTANCE_ENCODING =
       add(
@@ -667,11 +658,7 @@ public final class Settings {
                   "Encoding of importance from agents")
               .otherwise(
                   run ->
-                      run.getPrivacy() == null && RunDefinition.isSteered(run)
-                          ? TensorEncoding.FLOAT32
-                          : run.getPrivacy() == null
-                              ? run.getEncoding().getDelta()
-                              : TensorEncoding.INT64));
+run.getPrivacy() == null ? run.getEncoding().getDelta() : TensorEncoding.INT64));
 
   public static final Setting<Double> IMPORTANCE_SHARE =
       add(
@@ -749,13 +736,7 @@ public final class Settings {
   }
 
   private static double learningRate(TrainingRun run) {
-    boolean isNumber = DataSettings.hasTarget(run);
-    if (RunDefinition.isSteered(run)) {
-      // The largest that a private run allows for its batch.
-      return Math.min(
-          isNumber ? 0.1 : Steering.MAX_LEARNING_RATE, run.getTraining().getBatchSize() / 100.0);
-    }
-    return !isNumber ? 0.1 : DataSettings.haveRamps(run) ? 0.05 : 0.01;
+    return !DataSettings.hasTarget(run) ? 0.1 : DataSettings.haveRamps(run) ? 0.05 : 0.01;
   }
 
   private static double serverLearningRate(TrainingRun run) {
@@ -771,21 +752,13 @@ public final class Settings {
     };
   }
 
-  /** Other algorithms, and scripts with networks of their own, may send values of any scale. */
-  private static int bits(TrainingRun run) {
-    boolean suits =
-        (RunDefinition.isSteered(run)
-                || Algorithm.of(run).name().equals(Algorithm.byDefault(false).name()))
-            && has(
-                run, network -> DefinitionValidator.againstBits(run, network.layout()).isEmpty());
-    return suits ? 8 : 0;
+  /** Whether a run's network is known, and allows {@link #BITS} other than 0. */
+  public static boolean canQuantise(TrainingRun run) {
+    return has(run, network -> DefinitionValidator.againstBits(run, network.layout()).isEmpty());
   }
 
   /** The last steps are small, so that agents with different data agree. */
   private static double learningRateDecay(TrainingRun run) {
-    if (RunDefinition.isSteered(run)) {
-      return 1; // it has a schedule of its own
-    }
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
     double decay =
         beginsWithConvolution(run) || DataSettings.haveRamps(run)
@@ -801,9 +774,20 @@ public final class Settings {
     return isLarge ? Math.min(every, 5) : every;
   }
 
-  private static <T> Setting<T> add(Setting<T> setting) {
+  /** Declares a setting, whose default each algorithm may replace. */
+  private static <T> Setting<T> add(Setting<T> general) {
+    Setting<T> setting = general.otherwise(run -> ofAlgorithm(general, run).fallback().apply(run));
     DECLARED.add(setting);
     return setting;
+  }
+
+  @SuppressWarnings("unchecked") // settings with the same key have the same type
+  private static <T> Setting<T> ofAlgorithm(Setting<T> general, TrainingRun run) {
+    return Algorithm.of(run).dependentDefaults().stream()
+        .filter(own -> own.key().equals(general.key()))
+        .map(own -> (Setting<T>) own)
+        .findFirst()
+        .orElse(general);
   }
 
   /**

@@ -1,5 +1,8 @@
 package io.coppice.run.algorithm.fedavg;
 
+import java.util.List;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.Setting;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
@@ -29,6 +32,16 @@ public final class FedAvg extends NetworkAlgorithm {
   @Override
   public Disclosure disclosure() {
     return Disclosure.POOLED_SUMS;
+  }
+
+  @Override
+  public List<Setting<?>> dependentDefaults() {
+    return List.of(Settings.BITS.otherwise(FedAvg::bits));
+  }
+
+  /** Scripts with networks of their own may send values of any scale, so they get no rounding. */
+  static int bits(TrainingRun run) {
+    return Settings.canQuantise(run) ? 8 : 0;
   }
 
   @Override

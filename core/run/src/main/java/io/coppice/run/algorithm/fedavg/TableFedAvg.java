@@ -1,5 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.run.settings.DataSettings;
+import io.coppice.run.Setting;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -27,6 +29,9 @@ import java.util.List;
  */
 public final class TableFedAvg extends NetworkAlgorithm {
 
+  /** Largest change of a parameter in a round / learning rate. Clipped gradients need little. */
+  private static final double RANGE = 4;
+
   @Override
   public String name() {
     return RunDefinition.TABLE_ALGORITHM;
@@ -43,6 +48,26 @@ public final class TableFedAvg extends NetworkAlgorithm {
         new Choice<>(Settings.NETWORK, Steering.NETWORK, "its width can change"),
         new Choice<>(
             Settings.POLICY, WidthPolicy.NAME, "validation decides how many neurons are needed"));
+  }
+
+  @Override
+  public List<Setting<?>> dependentDefaults() {
+    return List.of(
+        Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
+        Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
+        Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
+        Settings.MAX_WIDTH.otherwise(_ -> Steering.MAX_WIDTH),
+        Settings.WIDTH.otherwise(run -> Math.min(64, run.getPruning().getMaxWidth())),
+        Settings.BITS.otherwise(FedAvg::bits),
+        Settings.IMPORTANCE_ENCODING.otherwise(
+            run -> run.getPrivacy() == null ? TensorEncoding.FLOAT32 : TensorEncoding.INT64));
+  }
+
+  /** The largest learning rate that a private run allows for its batch. */
+  private static double learningRate(TrainingRun run) {
+    return Math.min(
+        DataSettings.hasTarget(run) ? 0.1 : Steering.MAX_LEARNING_RATE,
+        run.getTraining().getBatchSize() / 100.0);
   }
 
   @Override
