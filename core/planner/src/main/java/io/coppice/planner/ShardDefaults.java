@@ -28,7 +28,12 @@ final class ShardDefaults {
     if (draft.facts().purpose() != Purpose.OPERATOR || draft.content(SHARD_VALUES).isPresent()) {
       return;
     }
-    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).before(Settings.SPREAD), 0);
+    RunDefinition run;
+    try {
+      run = RunDefinition.of(new DefinitionBuilder(draft).before(Settings.SPREAD), 0);
+    } catch (IllegalArgumentException _) {
+      return; // the validator will say what is wrong with the network
+    }
     // A small coalition has one aggregator, in its host, and its thin links count more.
     boolean isCluster =
         draft.facts().members().isEmpty()
