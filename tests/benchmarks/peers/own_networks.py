@@ -7,7 +7,8 @@ writes MNIST as a table (own/table) and as time series (own/series), a perceptro
 network (own/mlp.onnx, own/cnn.onnx), and the shares of ten agents who each lack three classes (own/shares.json). Then it
 trains both networks centrally. Needs Python 3.9 and PyTorch 1.13 or newer. To train the same in Coppice:
 
-    settings="--partition file:own/shares.json --rounds 150 --local-steps 30 --learning-rate 0.05 --max-density 0.2"
+    settings="--partition file:own/shares.json --rounds 150 --local-steps 30 --learning-rate 0.05"
+    settings="$settings --pruning prunefl --max-density 0.2 --set evaluation.patience=0"
     ./coppice demo --model own/mlp.onnx --data own/table $settings --set pruning.initial=false
     ./coppice demo --model own/cnn.onnx --data own/series $settings --set pruning.initial=false
 """

@@ -3,6 +3,7 @@ package io.coppice.console;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.demo.Demo;
+import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
@@ -31,9 +32,10 @@ final class DemoCommand extends Subcommand {
   protected void execute() throws Exception {
     out.holdWarnings();
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
+    Overrides given = RunOptions.overrides(spec);
     new Demo(
-            RunOptions.overrides(spec),
-            purpose(),
+            given,
+            purpose(given),
             data.data(),
             dir != null ? dir : Path.of("coppice-data", now),
             port,
@@ -44,10 +46,10 @@ final class DemoCommand extends Subcommand {
         .run();
   }
 
-  private Purpose purpose() {
-    boolean isUsual =
+  private Purpose purpose(Overrides given) {
+    boolean hasOtherData =
         spec.commandLine().getParseResult().matchedOptions().stream()
-            .allMatch(option -> option.longestName().matches("--(seed|dir|port|report)"));
-    return isUsual ? Purpose.FIRST_DEMO : Purpose.EXPERIMENT;
+            .anyMatch(option -> option.longestName().matches("--(data|partition|test-every|link)"));
+    return hasOtherData ? Purpose.EXPERIMENT : Purpose.ofDemo(given);
   }
 }

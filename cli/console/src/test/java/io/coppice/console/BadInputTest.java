@@ -112,7 +112,7 @@ class BadInputTest {
           --pruning reinit                      | pruning.policy: Policy reinit needs the mask of a finished run; 'coppice compare' sets it.
           --pruning snip --density 1            | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not 1.0.
           --pruning iterative --density 0.1 --rounds 39 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 39.
-          --max-density 0.3 --density 0.4 | pruning.policy: pruning.density is 0.4, so pruning.max-density must be at least that, not 0.3.
+          --pruning prunefl --max-density 0.3 --density 0.4 | pruning.policy: pruning.density is 0.4, so pruning.max-density must be at least that, not 0.3.
           """)
   void rejectsNonsenseForPolicies(String options, String sentence) {
     CommandRun run = demo(options.split(" "));

@@ -93,14 +93,16 @@ class RunConsentTest {
         "rounds=1000",
         "pruning.width=128",
         "pruning.policy=prunefl",
-        "pruning.target-cost=0.9",
+        "pruning.target-cost=0.9 pruning.policy=units",
         "encoding.bits=0"
       })
-  void onlyTheDefaultsNeedNoQuestion(String setting) {
+  void onlyTheDefaultsNeedNoQuestion(String text) {
     clinic.home.rememberNoise(false);
-    RunDefinition probe = clinic.run("probe", setting);
+    String[] settings = text.split(" ");
+    RunDefinition probe = clinic.run("probe", settings);
     assertThat(question(probe)).containsExactly(SETTINGS);
-    assertThat(clinic.consent().state().runs().details(probe)).contains(setting.replace('=', ' '));
+    assertThat(clinic.consent().state().runs().details(probe))
+        .contains(settings[0].replace('=', ' '));
 
     clinic.consent().rememberRun(probe, false);
     assertThat(clinic.decide(probe).objection().orElseThrow().reason())

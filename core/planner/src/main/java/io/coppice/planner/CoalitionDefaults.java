@@ -39,7 +39,7 @@ final class CoalitionDefaults {
     Facts.Members members = draft.facts().members().orElse(null);
     if (members == null
         || !draft.isPrivate()
-        || draft.given().has(TRUSTED_KEYS)
+        || !draft.get(TRUSTED_KEYS).stream().allMatch(members.agents()::equals)
         || (members.partners().isEmpty() && members.missing().isEmpty())) {
       return;
     }
@@ -119,13 +119,13 @@ final class CoalitionDefaults {
   }
 
   /**
-   * Gives a run whose deadline nobody has chosen twice the time of its transfers on a thin link, up
-   * to an hour. That costs little: a round closes as soon as all have answered.
+   * Sets the deadline to twice the time of the transfers on a thin link, up to an hour. That costs
+   * little: a round closes as soon as all have answered.
    */
   static void chooseDeadlines(RunDraft draft) {
     if (draft.facts().members().isEmpty()
-        || draft.isDecided(DEADLINE)
-        || draft.content(DEADLINE).isPresent()) {
+        || draft.inherits(DEADLINE)
+        || draft.ofAlgorithm(DEADLINE).isPresent()) {
       return;
     }
     RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).build(), 0);
@@ -133,7 +133,7 @@ final class CoalitionDefaults {
         2 * bytes(run, ShardKind.DELTA)
             + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
     long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
-    if (minutes > 1 && run.algorithm().trainsNetwork() && !DEADLINE.isChanged(run.definition())) {
+    if (minutes > 1 && run.algorithm().trainsNetwork()) {
       long millis = Duration.ofMinutes(minutes).toMillis();
       draft.choose(DEADLINE, millis, "twice the time of the transfers at 64 kbit/s");
       run.patience()

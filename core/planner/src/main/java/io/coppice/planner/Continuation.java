@@ -30,7 +30,6 @@ import static io.coppice.run.settings.Settings.PARTNERS;
 import static io.coppice.run.settings.Settings.PARTNER_PATIENCE;
 import static io.coppice.run.settings.Settings.PARTNER_QUORUM;
 import static io.coppice.run.settings.Settings.POLICY;
-import static io.coppice.run.settings.Settings.PRIVACY;
 import static io.coppice.run.settings.Settings.RANGE;
 import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
@@ -48,13 +47,10 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Architecture;
-import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.Assessment;
@@ -85,21 +81,23 @@ public final class Continuation {
   private static final List<Setting<?>> MEMBERS =
       List.of(AGENTS, AGENT_QUORUM, TRUSTED_KEYS, PARTNERS, KEEPERS, PARTNER_QUORUM);
 
+  /** They are not taken over if a series turns open or private. */
+  private static final List<Setting<?>> OF_PRIVACY =
+      List.of(
+          DELTA_ENCODING,
+          AGGREGATE_ENCODING,
+          BITS,
+          IMPORTANCE_ENCODING,
+          IMPORTANCE_SHARE,
+          EVALUATION_MODE,
+          PARTICIPANTS,
+          UPDATE_WEIGHTS,
+          CLIP,
+          COST);
+
   /** If the user changes a setting, those that depend on it are not taken over. */
   private static final Map<Setting<?>, List<Setting<?>>> DEPENDENTS =
       Map.of(
-          PRIVACY,
-          List.of(
-              DELTA_ENCODING,
-              AGGREGATE_ENCODING,
-              BITS,
-              IMPORTANCE_ENCODING,
-              IMPORTANCE_SHARE,
-              EVALUATION_MODE,
-              PARTICIPANTS,
-              UPDATE_WEIGHTS,
-              CLIP,
-              COST),
           AGENTS,
           List.of(AGENT_QUORUM, PARTICIPANTS),
           PARTNERS,
@@ -279,13 +277,14 @@ public final class Continuation {
     if (draft.facts().members().isPresent() && draft.isPrivate()) {
       dropped.addAll(MEMBERS);
     }
-    if (!draft.is(POLICY, run.getPruning().getPolicy()) || hasDensity(draft)) {
+    if (!draft.is(POLICY, run.getPruning().getPolicy())
+        || changes(draft, run, DENSITY, MAX_DENSITY)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
     if (isCut(run) && !draft.is(POLICY, UnitPruning.NAME)) {
       dropped.add(RECONFIGURE_EVERY); // it means something else to other policies
     }
-    if (draft.given().has(ROUNDS, EVALUATION_MODE)) {
+    if (changes(draft, run, ROUNDS, EVALUATION_MODE)) {
       dropped.add(EVALUATION_PATIENCE);
     }
     if (draft.hasDifferentialPrivacy() != RunDefinition.hasDifferentialPrivacy(run)) {
@@ -300,24 +299,25 @@ public final class Continuation {
     if (RunDefinition.isSteered(run) && !TableDefaults.continues(draft)) {
       dropped.addAll(List.of(ALGORITHM, Settings.WIDTH, Settings.MAX_WIDTH));
     }
-    if (!isCut(run) && FineTuning.isIn(run)) {
-      FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
+    if (!isCut(run) && FineTuning.suits(run)) {
+      FineTuning.DEFAULTS.stream()
+          .filter(choice -> choice.isIn(run))
+          .forEach(choice -> dropped.add(choice.setting()));
+    }
+    if (draft.isPrivate() != (run.getPrivacy() != null)) { // noise may have made it private
+      dropped.addAll(OF_PRIVACY);
     }
     DEPENDENTS.forEach(
         (setting, dependents) -> {
-          if (changes(draft.given(), setting, run)) {
+          if (changes(draft, run, setting)) {
             dropped.addAll(dependents);
           }
         });
     return dropped;
   }
 
-  /** A group that is switched off is unset in a definition. */
-  private static <T> boolean changes(Overrides given, Setting<T> setting, TrainingRun run) {
-    return given
-        .get(setting)
-        .filter(value -> !setting.is(run, Boolean.FALSE.equals(value) ? null : value))
-        .isPresent();
+  private static boolean changes(RunDraft draft, TrainingRun earlier, Setting<?>... settings) {
+    return Stream.of(settings).anyMatch(setting -> draft.given().differs(setting, earlier));
   }
 
   /**
@@ -362,15 +362,8 @@ public final class Continuation {
     if (TableDefaults.continues(draft)) {
       return draft.given().get(POLICY).orElse(earlier.getPruning().getPolicy());
     }
-    boolean cuts =
-        draft.given().has(TARGET_COST) || (isCut(earlier) && !PruningDefaults.areIn(earlier));
-    String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
-    String further = Algorithm.of(earlier).solvesHead() ? Surgeon.NAME : PruneFl.NAME;
-    return draft.given().get(POLICY).orElse(hasDensity(draft) ? further : usual);
-  }
-
-  static boolean hasDensity(RunDraft draft) {
-    return draft.given().has(DENSITY, MAX_DENSITY);
+    boolean cuts = isCut(earlier) && !PruningDefaults.areIn(earlier);
+    return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);
   }
 
   /** The weights are still zeros. */

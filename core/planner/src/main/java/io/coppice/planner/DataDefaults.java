@@ -2,7 +2,6 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.DataSettings.COLUMNS;
 import static io.coppice.run.settings.DataSettings.LABEL;
-import static io.coppice.run.settings.DataSettings.MEANS;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.AGENT_QUORUM;
 import static io.coppice.run.settings.Settings.CLASSES;
@@ -120,6 +119,11 @@ public final class DataDefaults {
             "%s needs image files, or an array of uint8 images; choose another --model for this data.",
             MobileNet.NAME);
       }
+      if (!draft.data().scaling().isNone()) {
+        throw UserError.badInput(
+            "%s scales its pixels itself; leave data.means and data.deviations out, or choose another --model.",
+            MobileNet.NAME);
+      }
       draft.choose(NETWORK, MobileNet.NAME, "these are photos");
     } else if (Pretrained.hasNewHead(draft)
         && input.isLike(NetworkFile.layers(given).orElseThrow().input())) {
@@ -155,7 +159,7 @@ public final class DataDefaults {
    * @param data as it was read, or {@link #shaped}
    */
   public static boolean takesMobileNet(Dataset data, Overrides given) {
-    if (given.has(FILE, NETWORK, MEANS)) {
+    if (given.has(FILE, NETWORK)) {
       return Pretrained.isMobileNet(given, given.get(NETWORK));
     }
     Optional<Shape> wanted = input(given);
@@ -168,10 +172,11 @@ public final class DataDefaults {
   }
 
   /** Whether the user has chosen a network that takes one input for each number. */
-  static boolean hasOtherNetwork(Overrides given) {
-    return given.has(FILE)
-        || !List.of("tabular", Steering.NETWORK, NoiseDefaults.SHALLOW)
-            .contains(given.get(NETWORK).orElse("tabular"));
+  static boolean hasOtherNetwork(RunDraft draft) {
+    return !NoiseDefaults.suit(draft)
+        && (draft.given().has(FILE)
+            || !List.of("tabular", Steering.NETWORK, NoiseDefaults.SHALLOW)
+                .contains(draft.given().get(NETWORK).orElse("tabular")));
   }
 
   /** Windows get no ramps, because they would multiply them. */
@@ -188,7 +193,7 @@ public final class DataDefaults {
         || NetworkFile.scalesInput(draft.given())) {
       return proposed.unscaled();
     }
-    return hasOtherNetwork(draft.given()) || data.width() > 1 ? proposed.withoutRamps() : proposed;
+    return hasOtherNetwork(draft) || data.width() > 1 ? proposed.withoutRamps() : proposed;
   }
 
   /**

@@ -10,12 +10,16 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
+import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.Problem;
 import io.coppice.run.Setting;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.Surgeon;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
@@ -51,13 +55,9 @@ record DefinitionBuilder(RunDraft draft) {
             .given()
             .enabled()
             .filter(policy::ignores)
-            .map(
-                setting ->
-                    new Problem(
-                        setting,
-                        "pruning.policy %s does not use %s.".formatted(policy.name(), setting)))
+            .map(setting -> new Problem(setting, unused(setting, policy.name())))
             .toList());
-    checkSteps();
+    checkSteps(run);
     Settings.completeScaling(run);
     schedule(run, policy);
     refuse(DefinitionValidator.problems(run));
@@ -76,6 +76,20 @@ record DefinitionBuilder(RunDraft draft) {
           fault -> error(TRUSTED_KEYS, TRUSTED_KEYS + ": " + fault));
     }
     return TrainingRun.newBuilder(run).build();
+  }
+
+  /** Says that a policy does not use a setting, and names one that does. */
+  String unused(Setting<?> setting, String policy) {
+    String other = PruneFl.NAME;
+    if (setting.equals(Settings.TARGET_COST)) {
+      other = UnitPruning.NAME;
+    } else if (setting.equals(Settings.DENSITY) && draft.solves()) {
+      other = Surgeon.NAME;
+    } else if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
+      other = "iterative"; // PruneFL needs uploads, which noise does not cover
+    }
+    return "pruning.policy %s does not use %s; leave it out, or use --pruning %s."
+        .formatted(policy, setting, other);
   }
 
   /** An unchecked definition with the settings that precede one in {@link Settings#ALL}. */
@@ -107,6 +121,10 @@ record DefinitionBuilder(RunDraft draft) {
     settings.stream()
         .filter(setting -> !setting.isIn("data"))
         .forEach(setting -> fill(setting, run));
+    if (draft.is(ALGORITHM, Algorithm.byDefault(draft.hasDifferentialPrivacy()).name())
+        && settings.contains(Settings.EPSILON)) {
+      run.setAlgorithm(null); // the same run, whether or not the user names the default
+    }
     return run;
   }
 
@@ -119,10 +137,7 @@ record DefinitionBuilder(RunDraft draft) {
                   T value =
                       draft.isDecided(setting)
                           ? draft.get(setting).orElse(null)
-                          : draft
-                              .ofAlgorithm(setting)
-                              .map(Choice::value)
-                              .orElseGet(() -> setting.fallback().apply(run));
+                          : draft.defaultValue(setting, run);
                   return value == null ? null : resolve(setting, value, run);
                 });
     if (content != null && !setting.set(run, content) && draft.given().has(setting)) {
@@ -150,9 +165,9 @@ record DefinitionBuilder(RunDraft draft) {
   }
 
   /** Gradient steps and a solved head rule each other out. */
-  private void checkSteps() {
+  private void checkSteps(TrainingRun run) {
     for (Setting<?> setting : Settings.ALL) {
-      if (draft.solves() && setting.isIn("training") && draft.given().has(setting)) {
+      if (draft.solves() && setting.isIn("training") && draft.isChanged(setting, run)) {
         throw error(
             setting,
             "Algorithm solve takes no gradient steps; leave %s out. %s"
@@ -182,7 +197,7 @@ record DefinitionBuilder(RunDraft draft) {
   private void checkPatience(TrainingRun run, MaskPolicy policy) {
     int patience = draft.given().get(EVALUATION_PATIENCE).orElse(0);
     int left = run.getRounds() - 1 - policy.lastPruning(run);
-    if (patience > 0 && patience >= left) {
+    if (patience > 0 && patience >= left && draft.isChanged(EVALUATION_PATIENCE, run)) {
       String why =
           left > 1
               ? "; it must be less than the number of rounds after the last pruning, " + left

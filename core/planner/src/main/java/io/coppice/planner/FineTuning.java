@@ -2,7 +2,9 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.CLASSES;
+import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
@@ -25,7 +27,7 @@ final class FineTuning {
 
   private static final String REASON = "the model is trained already";
 
-  /** They count together, and only if nobody has chosen one of these settings. */
+  /** They are for Adam. Each one yields to a value that the user or the series has. */
   static final List<Choice<?>> DEFAULTS =
       List.of(
           new Choice<>(LEARNING_RATE, 0.02, REASON),
@@ -36,13 +38,10 @@ final class FineTuning {
 
   /** A model that gets new classes or is cut has much to learn, and keeps the usual steps. */
   static void choose(RunDraft draft) {
-    boolean isChosen =
-        DEFAULTS.stream()
-            .map(Choice::setting)
-            .anyMatch(setting -> draft.isDecided(setting) || draft.content(setting).isPresent());
-    if (isChosen
+    if (DEFAULTS.stream().anyMatch(choice -> draft.chosen(choice.setting()).isPresent())
         || draft.is(POLICY, UnitPruning.NAME)
-        || Continuation.hasDensity(draft)
+        || draft.get(DENSITY).or(() -> draft.get(MAX_DENSITY)).isPresent()
+        || !hasAdam(draft)
         || draft.solves()) {
       return;
     }
@@ -58,8 +57,19 @@ final class FineTuning {
     if (suits(run) && (keepsTask || isExported(run))) {
       DEFAULTS.stream()
           .filter(choice -> draft.ofAlgorithm(choice.setting()).isEmpty())
+          .filter(choice -> !draft.inherits(choice.setting()))
           .forEach(draft::choose);
     }
+  }
+
+  /**
+   * Adam is the default wherever these steps suit, so a series hands down only other optimisers.
+   */
+  private static boolean hasAdam(RunDraft draft) {
+    return draft
+        .get(SERVER_OPTIMISER)
+        .map(ServerOptimiser.ADAM::equals)
+        .orElse(!draft.inherits(SERVER_OPTIMISER));
   }
 
   /** Whether the run starts from weights of a classifier that gets Adam by default. */

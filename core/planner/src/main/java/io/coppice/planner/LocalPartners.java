@@ -1,7 +1,7 @@
 package io.coppice.planner;
 
-import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.PARTNERS;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
@@ -77,8 +77,7 @@ public final class LocalPartners {
    * a coalition do.
    */
   public static Overrides join(Overrides given, Function<String, KeyPair> keys) {
-    Facts.Members members =
-        of(agentIds(given.get(AGENTS).orElse(DEFAULT_AGENTS)), NAMES, keys);
+    Facts.Members members = of(agentIds(given.get(AGENTS).orElse(DEFAULT_AGENTS)), NAMES, keys);
     return given.with(PARTNERS, members.partners()).with(TRUSTED_KEYS, members.agents());
   }
 

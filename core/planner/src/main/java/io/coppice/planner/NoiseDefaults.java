@@ -5,12 +5,10 @@ import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
-import static io.coppice.run.settings.Settings.LOSS;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.RANGE;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
-import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
 import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
@@ -64,9 +62,7 @@ public final class NoiseDefaults {
     return draft.hasDifferentialPrivacy()
         && !draft.given().has(FILE)
         && SMALL.contains(draft.given().get(NETWORK).orElse(SHALLOW))
-        && draft.given().get(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME)
-        && !draft.given().has(SERVER_OPTIMISER)
-        && !draft.given().get(LOSS).equals(Optional.of(Loss.BCE_WITH_LOGITS));
+        && draft.given().get(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME);
   }
 
   /** Whether a definition trains as these defaults do. */
@@ -142,10 +138,11 @@ public final class NoiseDefaults {
         roundedDown(Histograms.ofTraining(GaussianAccountant.muSquared(spent))),
         "what the histograms leave for training");
     long people = draft.facts().histograms().map(NoisyHistograms.Result::people).orElse(0L);
-    if (people > 20_000 && !draft.given().has(LEARNING_RATE)) {
+    if (people > 20_000) {
+      double rate = draft.get(LEARNING_RATE).orElse(TableDpSgd.LEARNING_RATE);
       draft.choose(
           RANGE,
-          Moments.rounded(Math.min(people / 200.0, 1000), 2),
+          Moments.rounded(Math.min(people / 200.0, 1000), 2) * (rate / TableDpSgd.LEARNING_RATE),
           "about %,d people".formatted(people));
     }
   }
@@ -220,7 +217,7 @@ public final class NoiseDefaults {
       draft.choose(ROUNDS, 25, gentle);
       draft.choose(SERVER_LEARNING_RATE, 0.005, gentle);
     }
-    if (isTable || (wasTable && !draft.given().has(ALGORITHM))) {
+    if (isTable || (wasTable && suit(draft))) {
       draft.choose(WEIGHT_DECAY, 0.0, "the model must not forget earlier data");
     }
   }

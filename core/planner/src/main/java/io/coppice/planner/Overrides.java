@@ -222,6 +222,13 @@ public final class Overrides {
     return has(setting) ? (Optional<T>) given.get(setting).value() : Optional.empty();
   }
 
+  /** Whether the user gave a value other than that of a definition. */
+  <T> boolean differs(Setting<T> setting, TrainingRun run) {
+    // A group that is switched off is unset in a definition.
+    boolean isOff = get(setting).equals(Optional.of(false)) && setting.is(run, null);
+    return has(setting) && !isOff && !setting.is(run, get(setting).orElse(null));
+  }
+
   /** The given settings, without those that are switched off. */
   Stream<Setting<?>> enabled() {
     return given.keySet().stream().filter(setting -> !get(setting).equals(Optional.of(false)));

@@ -95,7 +95,7 @@ final class Pretrained {
 
   /** Whether the user's network has no channels to cut, or has lost them in an earlier run. */
   static boolean staysWhole(RunDraft draft) {
-    return (isSolved(draft) && !Continuation.hasDensity(draft))
+    return isSolved(draft)
         || NetworkFile.layers(draft.given())
             .map(ChannelSurgeon::layers)
             .filter(List::isEmpty)
@@ -106,7 +106,8 @@ final class Pretrained {
     List<String> classes = classes(draft);
     // Users may rename the classes of an exported model.
     boolean hasOthers =
-        !draft.given().has(CLASS_NAMES, CLASSES)
+        !draft.given().has(CLASS_NAMES)
+            && !(draft.given().has(CLASSES) && draft.data().classes().isEmpty())
             && NetworkFile.preparation(draft.given())
                 .filter(own -> !own.classes().equals(classes))
                 .isPresent();

@@ -1,9 +1,9 @@
 package io.coppice.planner;
 
-import static io.coppice.run.settings.Settings.COST;
-import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
+import static io.coppice.run.settings.Settings.HALF_LIFE;
+import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
+import static io.coppice.run.settings.Settings.MAX_DECREASE;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
@@ -16,6 +16,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.PruningPolicy;
@@ -24,11 +25,12 @@ import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
- * How a private or short run prunes if nobody has chosen a policy. It cuts whole units, because
- * that reads only public sums, and shrinks updates and exported files alike. docs/policies.md has
- * the figures.
+ * How a private run, or one on small data, prunes by default. It cuts whole units, because that
+ * reads only public sums, and shrinks updates and exported files alike. docs/policies.md has the
+ * figures.
  */
 final class PruningDefaults {
 
@@ -46,35 +48,40 @@ final class PruningDefaults {
   private PruningDefaults() {}
 
   static void choose(RunDraft draft) {
-    Overrides given = draft.given();
-    if (!given.trainsNetwork()
+    if (!draft.given().trainsNetwork()
         || draft.solves()
         || draft.isSteered()
-        || draft.isDecided(POLICY)
-        || asksForPruneFl(given)) {
+        || draft.chosen(POLICY).isPresent()) {
       return;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
-    boolean isShort =
-        !given.has(ROUNDS) && run.getRounds() < PRUNEFL_ROUNDS && draft.is(INITIAL_PRUNING, false);
-    if (draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isShort) {
+    boolean isSmall =
+        draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent()
+            && draft.chosen(INITIAL_PRUNING).equals(Optional.of(false));
+    if (draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isSmall) {
       try {
-        of(run).forEach(draft::choose);
-      } catch (IllegalArgumentException e) {
-        return; // the network does not fit its data, and the validator will say why
-      }
-      if (given.has(TARGET_COST)) { // also where the default would not cut
-        draft.choose(POLICY, UnitPruning.NAME, "you have set " + TARGET_COST);
+        List<Choice<?>> choices = of(run);
+        if (draft.get(POLICY).stream().allMatch(choices.getFirst().value()::equals)) {
+          choices.forEach(draft::choose);
+        }
+      } catch (IllegalArgumentException _) {
+        // The network does not fit its data, and the validator will say why.
       }
     }
   }
 
-  /** Settings such as {@code --density} need no {@code --pruning prunefl}. */
-  private static boolean asksForPruneFl(Overrides given) {
-    return !given.has(TARGET_COST)
-        && (given.has(IMPORTANCE_ENCODING, IMPORTANCE_SHARE, COST)
-            || given.enabled().anyMatch(setting -> setting.isIn("pruning")));
+  /** Warns of settings for PruneFL in a run that has got another policy by default. */
+  static Stream<Diagnostic> unusedSettings(RunDraft draft, TrainingRun run) {
+    String policy = run.getPruning().getPolicy();
+    if (policy.equals(PruneFl.NAME) || draft.facts().purpose() == Purpose.COMPARISON) {
+      return Stream.empty();
+    }
+    return Stream.<Setting<?>>of(RECONFIGURE_EVERY, MAX_DECREASE, HALF_LIFE, IMPORTANCE_ROUNDS)
+        .filter(setting -> !setting.equals(RECONFIGURE_EVERY) || !policy.equals(UnitPruning.NAME))
+        .filter(setting -> !draft.given().has(POLICY) && draft.isChanged(setting, run))
+        .map(setting -> new DefinitionBuilder(draft).unused(setting, policy))
+        .map(sentence -> Diagnostic.warning("unused-setting", "%s", sentence));
   }
 
   /**

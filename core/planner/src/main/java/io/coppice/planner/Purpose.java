@@ -8,8 +8,11 @@ import static io.coppice.run.settings.Settings.LOCAL_STEPS;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 
+import io.coppice.run.Algorithm;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.ServerOptimiser;
+import io.coppice.schemas.TrainingRun;
 
 /** What a run is planned for. Some commands have defaults of their own. */
 public enum Purpose {
@@ -18,14 +21,24 @@ public enum Purpose {
   /** A run on one machine, which is open unless the user says otherwise. */
   EXPERIMENT,
   /**
-   * The demo without options. Only it is short: other settings may need many rounds before they
-   * gain.
+   * The demo with its default settings. Only it is short: other settings may need many rounds
+   * before they gain.
    */
   FIRST_DEMO,
   /** One of several runs that differ only in their pruning policy. */
   COMPARISON,
   /** A definition to check data with, never to run. Weights that would be downloaded are zeros. */
   CHECK;
+
+  /** The purpose of a demo on the bundled data. Any seed is still the first demo. */
+  public static Purpose ofDemo(Overrides given) {
+    TrainingRun first = RunPlanner.plan(new Overrides(), Facts.of(FIRST_DEMO)).definition();
+    first.setAlgorithm(Algorithm.of(first).name());
+    boolean isChanged =
+        Settings.ALL.stream()
+            .anyMatch(setting -> !setting.equals(Settings.SEED) && given.differs(setting, first));
+    return isChanged ? EXPERIMENT : FIRST_DEMO;
+  }
 
   static void choose(RunDraft draft) {
     Purpose purpose = draft.facts().purpose();

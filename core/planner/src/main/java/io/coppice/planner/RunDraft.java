@@ -35,6 +35,9 @@ import java.util.Set;
 /**
  * What the steps of the {@link RunPlanner} have decided so far. A value comes from the first {@link
  * Plan.Origin} that has one.
+ *
+ * <p>A step may ask which value a setting has, but not whether the user has mentioned it. Otherwise
+ * a setting with its planned value would change the run.
  */
 final class RunDraft {
 
@@ -110,9 +113,37 @@ final class RunDraft {
 
   /** The value that the user or a step has set. */
   <T> Optional<T> get(Setting<T> setting) {
-    return given.has(setting)
-        ? given.get(setting)
-        : find(setting, chosen.values()).map(Choice::value);
+    return given.has(setting) ? given.get(setting) : chosen(setting);
+  }
+
+  /** The value that a step has set, even if the user's replaces it. */
+  <T> Optional<T> chosen(Setting<T> setting) {
+    return find(setting, chosen.values()).map(Choice::value);
+  }
+
+  /** Whether an earlier run has handed down a value, even if another one replaces it. */
+  boolean inherits(Setting<?> setting) {
+    return inherited.containsKey(setting);
+  }
+
+  /**
+   * Whether the user has given a value other than the planned one.
+   *
+   * @param run complete up to and including the setting
+   */
+  <T> boolean isChanged(Setting<T> setting, TrainingRun run) {
+    if (!given.has(setting)) {
+      return false;
+    }
+    if (inherits(setting) && chosen(setting).isEmpty()) {
+      return !setting.value(run).equals(Optional.of(inherited.get(setting)));
+    }
+    return !setting.is(run, chosen(setting).orElseGet(() -> defaultValue(setting, run)));
+  }
+
+  /** The algorithm's default, or else the general one; null leaves the field unset. */
+  <T> T defaultValue(Setting<T> setting, TrainingRun run) {
+    return ofAlgorithm(setting).map(Choice::value).orElseGet(() -> setting.fallback().apply(run));
   }
 
   <T> boolean is(Setting<T> setting, T value) {

@@ -1,8 +1,5 @@
 package io.coppice.planner;
 
-import static io.coppice.run.settings.Settings.AGGREGATE_ENCODING;
-import static io.coppice.run.settings.Settings.BITS;
-import static io.coppice.run.settings.Settings.DELTA_ENCODING;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
@@ -40,7 +37,6 @@ public final class RunPlanner {
           PruningDefaults::choose,
           NoiseDefaults::chooseMeasuring,
           TrainingDefaults::choosePatience,
-          RunPlanner::chooseEncoding,
           CoalitionDefaults::chooseDeadlines,
           ShardDefaults::choose);
 
@@ -57,6 +53,8 @@ public final class RunPlanner {
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
+    TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
+    PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
     // Exact statistics may still change the number of rounds.
     if (draft.statistics().isEmpty()
         || facts.sums().isPresent()
@@ -97,12 +95,6 @@ public final class RunPlanner {
       draft.choose(PRIVACY, facts.previous().get().latest().isPrivate(), "as in the earlier run");
     } else if (facts.purpose() == Purpose.OPERATOR) {
       draft.choose(PRIVACY, true, "nobody should read a single agent's update");
-    }
-  }
-
-  private static void chooseEncoding(RunDraft draft) {
-    if (draft.given().has(DELTA_ENCODING, AGGREGATE_ENCODING)) {
-      draft.choose(BITS, 0, "you have chosen an encoding");
     }
   }
 }

@@ -1,36 +1,33 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.ALGORITHM;
-import static io.coppice.run.settings.Settings.COST;
-import static io.coppice.run.settings.Settings.EVALUATION_MODE;
 import static io.coppice.run.settings.Settings.FILE;
-import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.IMPORTANCE_SHARE;
 import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.MAX_WIDTH;
 import static io.coppice.run.settings.Settings.NETWORK;
-import static io.coppice.run.settings.Settings.PARTICIPANTS;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.ROUNDS;
-import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Moments;
 import io.coppice.learning.training.WeightDecay;
+import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.validation.Steering;
-import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
+import java.util.Optional;
 
 /**
- * Chooses {@code fedavg-table} for a table without noise, unless the user asks for something that
- * it cannot do.
+ * Chooses {@code fedavg-table} for a table without noise. Only another model, pruning policy or
+ * algorithm leaves that recipe. The algorithm itself refuses other settings that it cannot honour.
  */
 final class TableDefaults {
 
@@ -38,19 +35,10 @@ final class TableDefaults {
 
   static void choose(RunDraft draft) {
     Overrides given = draft.given();
-    boolean isTable =
-        draft
-            .facts()
-            .data()
-            .map(data -> TrainingDefaults.areRows(data.own()))
-            .orElseGet(() -> draft.isPrivate() && hasRamps(given));
     boolean isWanted =
-        isTable || draft.is(POLICY, WidthPolicy.NAME) || draft.is(NETWORK, Steering.NETWORK);
+        isTable(draft) || draft.is(POLICY, WidthPolicy.NAME) || draft.is(NETWORK, Steering.NETWORK);
     // The runs of a comparison must differ only in their policy.
-    boolean isFree =
-        !draft.continues()
-            && !given.has(ALGORITHM)
-            && draft.facts().purpose() != Purpose.COMPARISON;
+    boolean isFree = !draft.continues() && draft.facts().purpose() != Purpose.COMPARISON;
     if (isFree && isWanted && suit(draft)) {
       draft.choose(
           ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
@@ -68,26 +56,55 @@ final class TableDefaults {
     return 2.0 / Math.max(2, classes);
   }
 
+  /** Whether each sample is one row of a table. */
+  private static boolean isTable(RunDraft draft) {
+    return draft
+        .facts()
+        .data()
+        .map(data -> TrainingDefaults.areRows(data.own()))
+        .orElseGet(() -> draft.isPrivate() && hasRamps(draft.given()));
+  }
+
   /** As in the settings that {@code data check --definition} prints for single rows. */
   private static boolean hasRamps(Overrides given) {
     DataSpec columns = given.data("columns");
-    return !given.has(INPUT) && !columns.equals(columns.withoutRamps());
+    return given.get(INPUT).stream().allMatch(shape -> shape.getLast() == 1)
+        && !columns.equals(columns.withoutRamps());
   }
 
   private static boolean suit(RunDraft draft) {
     Overrides given = draft.given();
     return !draft.hasDifferentialPrivacy()
-        && !given.has(
-            FILE, PARTICIPANTS, SERVER_OPTIMISER, IMPORTANCE_ENCODING, IMPORTANCE_SHARE, COST)
-        && !draft.is(EVALUATION_MODE, EvaluationMode.FEDERATED)
+        && !given.has(FILE)
         && given.get(ALGORITHM).stream().allMatch(RunDefinition.TABLE_ALGORITHM::equals)
         && given.get(NETWORK).stream().allMatch(Steering.NETWORK::equals)
         && given.get(POLICY).stream()
-            .allMatch(List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING)::contains)
-        && given
-            .enabled()
-            .filter(setting -> setting.isIn("pruning"))
-            .allMatch(List.of(POLICY, WIDTH, MAX_WIDTH)::contains);
+            .allMatch(List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING)::contains);
+  }
+
+  /** Warns if a table gets an algorithm for any network instead of its own. */
+  static Optional<Diagnostic> leftRecipe(RunDraft draft) {
+    boolean hasNoise = draft.hasDifferentialPrivacy();
+    String own = hasNoise ? TableDpSgd.NAME : RunDefinition.TABLE_ALGORITHM;
+    String general = Algorithm.byDefault(hasNoise).name();
+    boolean hadRecipe =
+        draft
+            .facts()
+            .previous()
+            .map(series -> series.latest().algorithm().name().equals(own))
+            .orElseGet(() -> draft.facts().data().isPresent() && isTable(draft));
+    if (!hadRecipe || !draft.algorithm().name().equals(general)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Diagnostic.warning(
+            "not-the-table-recipe",
+            "%s, this table is trained with %s instead of %s, so it may lose accuracy if it is hard.",
+            draft.facts().purpose() == Purpose.COMPARISON
+                ? "To compare policies"
+                : "Because you chose another model, pruning policy or algorithm",
+            general,
+            own));
   }
 
   /**

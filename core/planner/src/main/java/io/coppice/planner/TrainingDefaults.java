@@ -1,8 +1,8 @@
 package io.coppice.planner;
 
-import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.BATCH;
+import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
@@ -134,7 +134,7 @@ public final class TrainingDefaults {
     int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
     String size = String.format("%,d samples per agent", ofAgent);
     chooseSteps(draft, batch, ofAgent, epochs, size);
-    if (areRows(data) && !DataDefaults.hasOtherNetwork(draft.given())) {
+    if (areRows(data) && !DataDefaults.hasOtherNetwork(draft)) {
       double decay =
           Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
               * (draft.isSteered()
@@ -204,8 +204,7 @@ public final class TrainingDefaults {
    * gains come slowly.
    */
   static void choosePatience(RunDraft draft) {
-    if (draft.given().has(ROUNDS)
-        || draft.isDecided(EVALUATION_PATIENCE)
+    if (draft.chosen(EVALUATION_PATIENCE).isPresent()
         || draft.isSteered()
         || draft.continues()
         || draft.hasDifferentialPrivacy()
@@ -214,12 +213,13 @@ public final class TrainingDefaults {
       return;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(EVALUATION_PATIENCE);
-    if (ImportedNetwork.isComputable(run)
+    if (!draft.isChanged(ROUNDS, run)
+        && ImportedNetwork.isComputable(run)
         && run.getEvaluation().getMode() == EvaluationMode.CENTRAL) {
       draft.choose(
           EVALUATION_PATIENCE,
           Math.clamp(3L * run.getEvaluation().getEvery(), run.getRounds() / 5, run.getRounds()),
-          "rounds without progress on test data end the run, unless you give --rounds");
+          "rounds without progress on test data end the run, unless you change --rounds");
     }
   }
 

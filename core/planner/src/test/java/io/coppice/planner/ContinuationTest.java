@@ -107,8 +107,9 @@ class ContinuationTest {
     assertThat(rates(next(""))).containsExactly(0.02, 0.01);
     assertThat(rates(next("", "new-class"))).containsExactly(0.1, 0.03);
     assertThat(rates(next(""))).containsExactly(0.02, 0.01);
-    assertThat(rates(next("training.learning-rate=0.1"))).containsExactly(0.1, 0.03);
-    assertThat(rates(next("pruning.density=0.3"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next("training.learning-rate=0.1"))).containsExactly(0.1, 0.01);
+    assertThat(rates(next("pruning.policy=prunefl pruning.density=0.3")))
+        .containsExactly(0.1, 0.03);
     assertThat(rates(next("pruning.policy=units"))).containsExactly(0.1, 0.03);
   }
 

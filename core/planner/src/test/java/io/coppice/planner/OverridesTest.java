@@ -77,9 +77,7 @@ class OverridesTest {
     String given =
         example.replaceAll("(?m)^# (seed|rounds|training\\S*|evaluation.every): ", "$1: ");
     assertThat(given).contains("\nrounds: 150");
-    // Given rounds turn early stopping off.
-    assertThat(SettingsText.difference(run(given), run("evaluation: {patience: 0}"), _ -> false))
-        .isEmpty();
+    assertThat(SettingsText.difference(run(given), run("{}"), _ -> false)).isEmpty();
   }
 
   @Test
@@ -123,7 +121,7 @@ class OverridesTest {
           {agents: {trusted-keys: [a b]}}        | f:1:25: agents.trusted-keys: 'b' is not an Ed25519 public key: 60 characters of base64, as 'coppice keys show' prints.
           {agents: {deadline: 1w}}               | f:1:21: agents.deadline is 1w; it must be a duration such as 60s, 5m or 1h, at most 365d.
           {training: {local-steps: 7000}}        | f:1:26: training.local-steps times training.batch is 140000; it must be at most 65536 where pruning.policy prunefl gathers gradients.
-          {pruning: {policy: none, max-density: 0.5}} | f:1:39: pruning.policy none does not use pruning.max-density.
+          {pruning: {policy: none, max-density: 0.5}} | f:1:39: pruning.policy none does not use pruning.max-density; leave it out, or use --pruning prunefl.
           {pruning: {initial: {samples: 30}}}    | f:1:31: pruning.initial.samples is 30; it must be a multiple of training.batch, 20.
           {pruning: {initial: false, initial.samples: 20}} | f:1:45: pruning.initial.samples has no effect: the run has no initial pruning.
           """)
@@ -200,7 +198,7 @@ class OverridesTest {
     assertThat(usual.encoding(ShardKind.DELTA)).isEqualTo(TensorEncoding.INT8);
     assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.BFLOAT16);
     assertThat(usual.aggregateEncoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.FLOAT32);
-    assertThat(run("encoding: bfloat16").getEncoding().getBits()).isZero();
+    assertThat(run("encoding: float32").getEncoding().getBits()).isZero();
     assertThatThrownBy(() -> run("encoding: {delta: float32, bits: 4}"))
         .hasMessageContaining("encoding.bits is 4; it must be 0 if you choose encoding.delta");
   }

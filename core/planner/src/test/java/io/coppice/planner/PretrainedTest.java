@@ -132,7 +132,7 @@ class PretrainedTest {
 
   @ParameterizedTest
   @CsvSource({
-    "training.learning-rate=0.1, takes no gradient steps",
+    "training.learning-rate=0.05, takes no gradient steps",
     "rounds=50, solve needs 1",
     "pruning.policy=prunefl, must be surgeon or none"
   })

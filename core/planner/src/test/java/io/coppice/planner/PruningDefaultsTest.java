@@ -60,7 +60,7 @@ class PruningDefaultsTest {
         TABLE + "3 | 0.5 | 0",
         TABLE + "8 | 0.5 | 10",
         TABLE + "2 pruning.target-cost=0.4 | 0.4 | 0",
-        TABLE + "26 pruning.target-cost=0.8 | 0.8 | 10",
+        TABLE + "26 pruning.policy=units pruning.target-cost=0.8 | 0.8 | 10",
         "pruning.initial=false | 0.25 | 10",
         "model.input=[3,32,32] | 0.7 | 10",
         "model.network=conv2 | 0.25 | 0",
@@ -89,7 +89,7 @@ class PruningDefaultsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"privacy=false", "pruning.density=0.3", "pruning.policy=prunefl"})
+  @ValueSource(strings = {"privacy=false", "pruning.policy=prunefl"})
   void pruneFlKeepsItsOwnSchedule(String setting) {
     PruningPolicy pruning = draft(TABLE + "2 " + setting).complete().getPruning();
     assertThat(pruning.getPolicy()).isEqualTo("prunefl");
@@ -106,8 +106,8 @@ class PruningDefaultsTest {
     assertThat(Plans.define(given(""), facts).getPruning().getPolicy()).isEqualTo("width");
     assertThat(Plans.define(given("model.network=mlp"), facts).getPruning().getPolicy())
         .isEqualTo("units");
-    assertThat(Plans.define(given("model.network=mlp rounds=50"), facts).getPruning().getPolicy())
-        .isEqualTo("prunefl");
+    assertThat(Plans.define(given("model.network=mlp rounds=150"), facts).getPruning().getPolicy())
+        .isEqualTo("units");
   }
 
   /** 26 whole rounds, 24 at density 0.7, and importance worth four rounds make 46.8 of 50. */
@@ -126,12 +126,13 @@ class PruningDefaultsTest {
   @CsvSource({
     "'', 30",
     "evaluation.every=20, 60",
-    "rounds=150, 0",
+    "rounds=150, 30",
+    "rounds=140, 0",
     "evaluation.patience=0, 0",
     "privacy.epsilon=8, 0",
     "privacy=false evaluation.mode=federated, 0"
   })
-  void aRunStopsEarlyUnlessItsRoundsAreGiven(String settings, int patience) {
+  void aRunStopsEarlyUnlessItsRoundsAreChanged(String settings, int patience) {
     assertThat(draft(settings).complete().getEvaluation().getPatience()).isEqualTo(patience);
   }
 
@@ -148,8 +149,11 @@ class PruningDefaultsTest {
     assertThat(Mask.ofNonZero(first.layout(), weights)).isEqualTo(small);
     assertThat(second.getPruning().getPolicy()).isEqualTo("none");
     assertThat(second.getEvaluation().getPatience()).isEqualTo(30);
-    assertThat(next(first, small, "rounds=150").getEvaluation().getPatience()).isZero();
-    assertThat(next(first, small, "pruning.density=0.05").getPruning().getReconfigureEvery())
+    assertThat(next(first, small, "rounds=140").getEvaluation().getPatience()).isZero();
+    assertThat(
+            next(first, small, "pruning.policy=prunefl pruning.density=0.05")
+                .getPruning()
+                .getReconfigureEvery())
         .isEqualTo(25);
     assertThat(
             next(RunDefinition.of(second, 0), small, "pruning.policy=units")

@@ -152,7 +152,7 @@ public final class RelayLoad {
                 "model.network=logistic",
                 "model.input=[250, " + size.kilobytes() + ", 1]",
                 "model.classes=2",
-                "encoding.delta=bfloat16",
+                "encoding.bits=0",
                 "rounds=" + (2 * rounds + 1)));
     try (AggregatorService _ = GeneratedRun.startAggregator(log, SIZING, directory);
         LogReader reader = new LogReader(log.cluster())) {

@@ -59,7 +59,8 @@ class DemoLogTest {
     Path report = temporary.resolve("report.json");
     List<String> demo = new ArrayList<>(List.of("demo", "--data", data.toString()));
     demo.addAll(List.of("--dir", directory.toString(), "--report", report.toString()));
-    demo.addAll(List.of("--agents", "2", "--batch", "5", "--local-steps", "1"));
+    demo.addAll(
+        List.of("--agents", "2", "--batch", "5", "--local-steps", "1", "--pruning", "prunefl"));
     demo.addAll(List.of("--set", "evaluation.every=1", "--set", "pruning.reconfigure-every=1"));
     demo.addAll(List.of("--set", "pruning.initial=false", "--rounds"));
 

@@ -49,6 +49,7 @@ class DemoProcessTest {
     Path report = temporary.resolve("report.json");
 
     List<String> call = call(data, directory, report, ROUNDS);
+    call.addAll(List.of("--pruning", "prunefl"));
     call.addAll(
         List.of("--model", "logistic", "--link", "1mbit")); // slow enough to kill it in time
     JavaProcess killed = Programs.coppice(temporary, call).start();

@@ -82,7 +82,8 @@ class OutagesTest extends CoalitionStory {
       join(hospital);
     }
     joins.values().forEach(join -> join.await("Ready."));
-    String options = " --set pruning.target-cost=0.5 --set pruning.reconfigure-every=2";
+    String options =
+        " --pruning units --set pruning.target-cost=0.5 --set pruning.reconfigure-every=2";
     train("calm", options);
     awaitEnd("calm");
 

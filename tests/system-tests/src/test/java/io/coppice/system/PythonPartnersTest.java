@@ -120,6 +120,7 @@ class PythonPartnersTest {
             "operator/tumours.npz",
             "rounds=5",
             "encoding.bits=8",
+            "pruning.policy=prunefl",
             "pruning.reconfigure-every=2");
     Process evaluator = evaluate();
     cluster.await(
@@ -349,6 +350,7 @@ class PythonPartnersTest {
             "mixed",
             DIGITS_NETWORK.toString(),
             "rounds=3",
+            "pruning.policy=prunefl",
             "pruning.reconfigure-every=2",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     // 'coppice join' takes over the answers that a script has got.

@@ -110,7 +110,7 @@ class RunCommandsTest {
             "plain",
             """
             {rounds: 2, model: {network: logistic, loss: bce}, agents: {expected: 1},
-             training: {batch: 4}, pruning: {policy: none}, encoding: bfloat16}
+             training: {batch: 4}, pruning: {policy: none}, encoding: {bits: 0}}
             """);
     assertThat(run("status", "pruned").out())
         .startsWith("Run pruned ")

@@ -25,7 +25,7 @@ class WayOnTest extends CoalitionStory {
         "south",
         "west");
     start(
-        "--run first --rounds 40 --set pruning.reconfigure-every=2 --set agents.deadline=2s --data "
+        "--run first --rounds 40 --pruning prunefl --set pruning.reconfigure-every=2 --set agents.deadline=2s --data "
             + PATIENTS);
     List<Machine.Command> remaining = new ArrayList<>(joins.values());
     remaining.getLast().await("Joining run first,");

@@ -1,8 +1,11 @@
 package io.coppice.experiments.federation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -12,14 +15,18 @@ import io.coppice.engine.model.Mask;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
+import io.coppice.planner.NoiseDefaults;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
+import io.coppice.planner.SettingsText;
 import io.coppice.run.Algorithm;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.relay.NoiseTerms;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
@@ -39,13 +46,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.Stream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Pins the definitions that users get by default. After changing a default on purpose, renew the
@@ -59,6 +70,26 @@ class DefinitionsTest {
   private static final EarlierRound FROM = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
   private static final KeyPair KEY = Signatures.newKeyPair();
 
+  /** Each setting tries those of these values that its type accepts. */
+  private static final List<String> OTHER_VALUES =
+      List.of(
+          "0.3",
+          "16",
+          "true",
+          "false",
+          "10s",
+          "adam",
+          "plain",
+          "float32",
+          "bfloat16",
+          "federated",
+          "last-round",
+          "samples",
+          "take",
+          "measured",
+          "paper:femnist",
+          "bce");
+
   @TempDir private static Path directory;
 
   @BeforeAll
@@ -71,12 +102,17 @@ class DefinitionsTest {
     table("twelve-classes", 1200, 12, 3, "");
     table("number", 1200, 500, 3, "predict: number");
     table("windows", 1200, 2, 3, "window: 4");
+    images("images", 32);
+    images("photos", 64);
+  }
+
+  private static void images(String name, int side) throws IOException {
     Random random = new Random(1);
     for (int i = 0; i < 60; i++) {
-      BufferedImage image = new BufferedImage(32, 32, BufferedImage.TYPE_INT_RGB);
-      image.setRGB(0, 0, 32, 32, random.ints(1024).toArray(), 0, 32);
+      BufferedImage image = new BufferedImage(side, side, BufferedImage.TYPE_INT_RGB);
+      image.setRGB(0, 0, side, side, random.ints(side * side).toArray(), 0, side);
       Path folder =
-          Files.createDirectories(directory.resolve("images/kind-" + "abc".charAt(i % 3)));
+          Files.createDirectories(directory.resolve(name + "/kind-" + "abc".charAt(i % 3)));
       ImageIO.write(image, "png", folder.resolve(i + ".png").toFile());
     }
   }
@@ -112,21 +148,257 @@ class DefinitionsTest {
   }
 
   private static String replayed(String line) {
+    List<TrainingRun> runs = new ArrayList<>();
+    replay(line, runs);
+    return line + " => " + String.join(", ", runs.stream().map(DefinitionsTest::summary).toList());
+  }
+
+  /** Adds all runs of a case, and returns the facts of the last one. */
+  private static Facts replay(String line, List<TrainingRun> runs) {
     String[] cells = line.split(" \\| ");
     String[] who = cells[0].split(" ");
-    List<TrainingRun> runs = new ArrayList<>();
     Path data = directory.resolve(cells[1]);
-    if (who[0].equals("demo")) {
-      demo(data, who[1], given(cells[2]), runs);
-    } else {
-      int partners = Integer.parseInt(who[1]);
-      NoiseTerms.Need need = NoiseTerms.Need.valueOf(who[2]);
-      start(data, partners, need, given(cells[2]), runs);
-      for (int next = 3; next < cells.length; next++) {
-        runs.add(next(RunDefinition.of(runs.getLast(), 0), partners, need, given(cells[next])));
+    Overrides given = given(cells[2]);
+    if (!who[0].equals("start")) {
+      Map<String, Purpose> purposes =
+          Map.of("demo", Purpose.EXPERIMENT, "compare", Purpose.COMPARISON, "check", Purpose.CHECK);
+      LocalData local = local(data, who[1], given, purposes.get(who[0]));
+      local.statistics().ifPresent(runs::add);
+      runs.add(local.plan().definition());
+      return local.facts();
+    }
+    int partners = Integer.parseInt(who[1]);
+    NoiseTerms.Need need = NoiseTerms.Need.valueOf(who[2]);
+    Facts facts = start(data, partners, need, given, runs);
+    for (int next = 3; next < cells.length; next++) {
+      RunDefinition earlier = RunDefinition.of(runs.getLast(), 0);
+      facts =
+          coalition(partners, need)
+              .with(
+                  new Facts.Previous(
+                      earlier, earlier, FROM, Mask.full(earlier.layout()), List.of()));
+      runs.add(RunPlanner.plan(given(cells[next]), facts).definition());
+    }
+    return facts;
+  }
+
+  /** Each kind of data and run. A check plans photos without downloading MobileNet. */
+  static Stream<String> kinds() {
+    return """
+        demo iid | small | -
+        demo by:site | large | privacy=true
+        demo iid | number | -
+        demo iid | windows | -
+        demo iid | images | -
+        demo iid | small | model.network=mlp
+        compare iid | small | pruning.policy=prunefl
+        check iid | photos | -
+        start 3 OPTIONAL | twelve-classes | -
+        start 3 OPTIONAL | small | - | -
+        start 3 OPTIONAL | small | pruning.policy=units | -
+        start 3 OPTIONAL | small | privacy=false | privacy.epsilon=3
+        start 4 REQUIRED | small | -
+        start 4 REQUIRED | large | -
+        start 4 REQUIRED | number | -
+        start 4 REQUIRED | large | - | -
+        start 4 REQUIRED | windows | -
+        start 3 OPTIONAL | images | -
+        start 3 OPTIONAL | images | - | -
+        start 3 OPTIONAL | none | privacy=false
+        start 4 OPTIONAL | none | privacy.epsilon=8 model.network=conv2
+        start 3 OPTIONAL | none | model.file=ONNX/mlp_table.onnx
+        start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx
+        start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx | -
+        """
+        .lines();
+  }
+
+  private static Overrides lastGiven(String line) {
+    return given(line.substring(line.lastIndexOf('|') + 2));
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @MethodSource("kinds")
+  void aSettingWithItsPlannedValueChangesNothing(String kind) {
+    Facts facts = replay(kind, new ArrayList<>());
+    TrainingRun planned = RunPlanner.plan(lastGiven(kind), facts).definition();
+    List<String> changes = new ArrayList<>();
+
+    for (Setting<?> setting : Settings.ALL) {
+      try {
+        Overrides given = withPlanned(lastGiven(kind), setting, planned);
+        TrainingRun run = RunPlanner.plan(given, facts).definition();
+        if (!run.equals(planned)) {
+          changes.add(setting + " gives " + SettingsText.difference(run, planned, _ -> true));
+        }
+      } catch (UserError e) {
+        changes.add(setting + " is refused: " + e.getMessage());
       }
     }
-    return line + " => " + String.join(", ", runs.stream().map(DefinitionsTest::summary).toList());
+
+    assertThat(changes).as(kind).isEmpty();
+  }
+
+  /** Adds a definition's value, as a user would give it. */
+  private static Overrides withPlanned(Overrides given, Setting<?> setting, TrainingRun run) {
+    if (setting.equals(Settings.ALGORITHM)) {
+      return given.set("algorithm=" + Algorithm.of(run).name());
+    }
+    if (setting.equals(Settings.FILE)) {
+      return given; // it has no default
+    }
+    Optional<String> text = setting.text(run);
+    if (text.isEmpty()) {
+      boolean isGroup = List.of(Settings.PRIVACY, Settings.INITIAL_PRUNING).contains(setting);
+      return isGroup || setting.type().allowsNone()
+          ? given.set(setting + (isGroup ? "=false" : "=none"))
+          : given;
+    }
+    if (setting.isIn("data")) {
+      return withPlannedData(given, setting, run);
+    }
+    if (setting.equals(Settings.EPSILON) && run.getPrivacy().getStatisticsEpsilon() != null) {
+      return given.with(Settings.EPSILON, NoiseDefaults.totalEpsilon(run));
+    }
+    if (setting.equals(Settings.TRUSTED_KEYS)) {
+      return given.with(Settings.TRUSTED_KEYS, run.getTrustedKeys());
+    }
+    if (setting.equals(Settings.PARTNERS)) {
+      return given.with(Settings.PARTNERS, run.getPrivacy().getPartners());
+    }
+    return given.set(setting + "=" + text.get());
+  }
+
+  private static Overrides withPlannedData(Overrides given, Setting<?> setting, TrainingRun run) {
+    if (setting.equals(DataSettings.COLUMNS)
+        && Settings.STATISTICS_EPSILON.value(run).isPresent()) {
+      return given; // given columns replace the histograms, so training gets their epsilon, too
+    }
+    List<Setting<?>> together =
+        Stream.<List<Setting<?>>>of(
+                List.of(DataSettings.MEANS, DataSettings.DEVIATIONS),
+                List.of(DataSettings.TARGET_MEAN, DataSettings.TARGET_DEVIATION))
+            .filter(pair -> pair.contains(setting))
+            .findFirst()
+            .orElse(List.of(setting));
+    JsonNode data = LogData.read(run).toJson();
+    for (Setting<?> part : together) {
+      JsonNode value = data.at(part.key().replaceFirst("data", "").replace('.', '/'));
+      String text = value.isContainerNode() ? value.toString() : part.text(run).orElseThrow();
+      given.set(part + "=" + text);
+    }
+    return given;
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "demo iid | small | -",
+        "demo iid | images | -",
+        "check iid | photos | -",
+        "start 3 OPTIONAL | number | -",
+        "start 3 OPTIONAL | small | - | -",
+        "start 3 OPTIONAL | images | - | -",
+        "start 3 REQUIRED | large | -",
+        "start 3 OPTIONAL | none | model.file=ONNX/mlp_table.onnx"
+      })
+  void anotherValueKeepsTheRecipeOrIsRefused(String kind) {
+    Facts facts = replay(kind, new ArrayList<>());
+    String recipe = recipe(RunPlanner.plan(lastGiven(kind), facts).definition());
+    // These name the recipe, or the task and the privacy that it is for.
+    Set<Setting<?>> choosing =
+        Set.of(
+            Settings.ALGORITHM,
+            Settings.FILE,
+            Settings.NETWORK,
+            Settings.POLICY,
+            Settings.PRIVACY,
+            Settings.EPSILON,
+            DataSettings.TARGET_MEAN,
+            DataSettings.TARGET_DEVIATION);
+    List<String> changes = new ArrayList<>();
+
+    for (Setting<?> setting : Settings.ALL) {
+      for (String value : choosing.contains(setting) ? List.<String>of() : OTHER_VALUES) {
+        try {
+          Overrides given = lastGiven(kind).set(setting + "=" + value);
+          String found = recipe(RunPlanner.plan(given, facts).definition());
+          if (!found.equals(recipe)) {
+            changes.add("%s=%s gives %s".formatted(setting, value, found));
+          }
+        } catch (UserError e) {
+          assertThat(e.getMessage()).isNotBlank();
+        }
+      }
+    }
+
+    assertThat(changes).as("%s has %s", kind, recipe).isEmpty();
+  }
+
+  private static String recipe(TrainingRun run) {
+    return String.join(
+        "/",
+        Algorithm.of(run).name(),
+        run.getArchitecture().getNetwork(),
+        run.getPruning().getPolicy());
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = ';',
+      textBlock =
+          """
+          demo iid | small | training.server-optimiser=adam ; for adam, set algorithm=fedavg
+          demo iid | small | agents.participants=2 ; leave agents.participants out, or set algorithm=fedavg
+          demo iid | small | cost=measured ; does not use measured costs
+          demo iid | small | pruning.density=0.3 ; width does not use pruning.density
+          demo iid | images | pruning.max-density=0.3 ; or use --pruning prunefl
+          check iid | photos | pruning.target-cost=0.3 ; or use --pruning units
+          check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
+          start 3 OPTIONAL | none | privacy=false pruning.target-cost=0.3 ; prunefl does not use
+          start 3 OPTIONAL | small | - | pruning.density=0.3 ; or use --pruning prunefl
+          start 4 REQUIRED | small | training.server-optimiser=plain ; or set algorithm to dpsgd
+          """)
+  void aRecipeSaysWhatItCannotHonour(String line, String sentence) {
+    assertThatThrownBy(() -> replay(line, new ArrayList<>()))
+        .isInstanceOf(UserError.class)
+        .hasMessageContaining(sentence);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = ';',
+      textBlock =
+          """
+          demo iid | small | model.network=mlp ; not-the-table-recipe
+          demo iid | small | pruning.policy=units ; not-the-table-recipe
+          demo iid | small | algorithm=fedavg ; not-the-table-recipe
+          compare iid | small | pruning.policy=none ; not-the-table-recipe
+          start 4 REQUIRED | large | model.network=mlp ; not-the-table-recipe
+          start 3 OPTIONAL | small | - | pruning.policy=units ; not-the-table-recipe
+          demo iid | small | pruning.half-life=5 ; unused-setting
+          demo iid | small | pruning.policy=none ; ''
+          demo iid | windows | - ; ''
+          start 3 OPTIONAL | small | pruning.policy=units | - ; ''
+          """)
+  void leavingTheRecipeOfTablesGivesAWarning(String line, String code) {
+    Plan plan = RunPlanner.plan(lastGiven(line), replay(line, new ArrayList<>()));
+
+    assertThat(plan.diagnostics().stream().filter(Diagnostic::isWarning).map(Diagnostic::code))
+        .containsExactlyElementsOf(code.isEmpty() ? List.of() : List.of(code));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "-, FIRST_DEMO",
+    "seed=7 rounds=50 training.batch=20 algorithm=fedavg privacy=false, FIRST_DEMO",
+    "training.batch=10, EXPERIMENT",
+    "privacy=true, EXPERIMENT"
+  })
+  void theFirstDemoStaysShortWithItsOwnValues(String settings, Purpose purpose) {
+    assertThat(Purpose.ofDemo(given(settings))).isEqualTo(purpose);
   }
 
   private static Overrides given(String settings) {
@@ -165,16 +437,12 @@ class DefinitionsTest {
   }
 
   private static LocalData local(Path data, String partition, Overrides given) {
-    return new LocalData(
-        new LocalData.Options(data, 1, Optional.of(partition), Optional.empty()),
-        given,
-        Purpose.EXPERIMENT);
+    return local(data, partition, given, Purpose.EXPERIMENT);
   }
 
-  private static void demo(Path data, String partition, Overrides given, List<TrainingRun> runs) {
-    LocalData local = local(data, partition, given);
-    local.statistics().ifPresent(runs::add);
-    runs.add(local.plan().definition());
+  private static LocalData local(Path data, String partition, Overrides given, Purpose purpose) {
+    return new LocalData(
+        new LocalData.Options(data, 1, Optional.of(partition), Optional.empty()), given, purpose);
   }
 
   private static Facts coalition(int partners, NoiseTerms.Need need) {
@@ -183,7 +451,7 @@ class DefinitionsTest {
         .with(new Facts.Members(local.partners(), local.agents(), List.of(), terms(need)));
   }
 
-  private static void start(
+  private static Facts start(
       Path data, int partners, NoiseTerms.Need need, Overrides given, List<TrainingRun> runs) {
     Facts facts = coalition(partners, need);
     if (Files.exists(data)) {
@@ -201,17 +469,7 @@ class DefinitionsTest {
       }
     }
     runs.add(RunPlanner.plan(given, facts).definition());
-  }
-
-  private static TrainingRun next(
-      RunDefinition earlier, int partners, NoiseTerms.Need need, Overrides given) {
-    return RunPlanner.plan(
-            given,
-            coalition(partners, need)
-                .with(
-                    new Facts.Previous(
-                        earlier, earlier, FROM, Mask.full(earlier.layout()), List.of())))
-        .definition();
+    return facts;
   }
 
   @ParameterizedTest

@@ -7,6 +7,7 @@ import io.coppice.pruning.MaskDecision;
 import io.coppice.pruning.ReconfigurationSchedule;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;
@@ -37,7 +38,7 @@ public final class PruneFl implements MaskPolicy {
 
   @Override
   public List<Setting<?>> settings() {
-    return SPECIAL_SETTINGS;
+    return List.of(Settings.DENSITY, Settings.MAX_DENSITY, Settings.INITIAL_PRUNING);
   }
 
   @Override

@@ -13,7 +13,6 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
-import io.coppice.run.validation.Steering;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -385,7 +384,7 @@ public final class Settings {
                   "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
               .otherwise(
                   run ->
-(RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
+                      (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
                           * run.getTraining().getLearningRate()));
 
   public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
@@ -516,18 +515,18 @@ public final class Settings {
   public static final Setting<Integer> MAX_WIDTH =
       add(
           Setting.optional(
-                  "pruning.max-width",
-                  WIDTHS,
-                  "128",
-                  "Most neurons per layer that the network of a table may grow to; lower it for weak devices"));
+              "pruning.max-width",
+              WIDTHS,
+              "128",
+              "Most neurons per layer that the network of a table may grow to; lower it for weak devices"));
 
   public static final Setting<Integer> WIDTH =
       add(
           Setting.optional(
-                  "pruning.width",
-                  WIDTHS,
-                  "64; 32 below 1,000 rows; in a series, that of the earlier model",
-                  "Neurons per layer that the network of a table starts with"));
+              "pruning.width",
+              WIDTHS,
+              "64; 32 below 1,000 rows; in a series, that of the earlier model",
+              "Neurons per layer that the network of a table starts with"));
 
   public static final Setting<Regrow> REGROW =
       add(
@@ -658,7 +657,9 @@ public final class Settings {
                   "Encoding of importance from agents")
               .otherwise(
                   run ->
-run.getPrivacy() == null ? run.getEncoding().getDelta() : TensorEncoding.INT64));
+                      run.getPrivacy() == null
+                          ? run.getEncoding().getDelta()
+                          : TensorEncoding.INT64));
 
   public static final Setting<Double> IMPORTANCE_SHARE =
       add(

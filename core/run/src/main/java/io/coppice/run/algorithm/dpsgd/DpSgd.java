@@ -25,6 +25,9 @@ import java.util.stream.Stream;
  */
 public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
 
+  /** The default length to which a record's gradient is clipped. */
+  public static final double LEARNING_RATE = 0.1;
+
   @Override
   public String name() {
     return "dpsgd";
@@ -48,7 +51,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
             Stream.of(
                 new Choice<>(Settings.LOCAL_STEPS, 1, "a round is one step on all records"),
                 new Choice<>(Settings.BATCH, 1, "each record is limited by itself"),
-                new Choice<>(Settings.LEARNING_RATE, 0.1, "the most that a record adds"),
+                new Choice<>(Settings.LEARNING_RATE, LEARNING_RATE, "the most that a record adds"),
                 new Choice<>(Settings.LEARNING_RATE_DECAY, 1.0, "the server sets the step size"),
                 new Choice<>(
                     Settings.SERVER_OPTIMISER,

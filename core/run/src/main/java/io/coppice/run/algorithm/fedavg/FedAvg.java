@@ -1,19 +1,19 @@
 package io.coppice.run.algorithm.fedavg;
 
-import java.util.List;
-import io.coppice.run.settings.Settings;
-import io.coppice.run.Setting;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
+import java.util.List;
 
 /** Federated averaging: each agent takes some SGD steps, and sends the change of its model. */
 public final class FedAvg extends NetworkAlgorithm {

@@ -1,7 +1,5 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.run.settings.DataSettings;
-import io.coppice.run.Setting;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -10,14 +8,18 @@ import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.policy.WidthPolicy;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.Steering;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
@@ -101,8 +103,25 @@ public final class TableFedAvg extends NetworkAlgorithm {
     problems.expect(
         definition.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         Settings.EVALUATION_MODE,
-        "With algorithm %s, the agents validate already; leave evaluation.mode out.",
+        "With algorithm %s, the agents validate already; leave evaluation.mode out, or set algorithm=fedavg.",
         name());
+    problems.expect(
+        definition.getParticipation().getParticipants() == null,
+        Settings.PARTICIPANTS,
+        "Algorithm %s compares the validation of all agents from round to round; leave agents.participants out, or set algorithm=fedavg.",
+        name());
+    problems.expect(
+        run.fleetQuantile().isEmpty(),
+        Settings.COST,
+        "Algorithm %s does not use measured costs; leave cost out, or use --pruning prunefl.",
+        name());
+    ServerOptimiser optimiser = definition.getTraining().getServerOptimiser();
+    problems.expect(
+        optimiser == ServerOptimiser.PLAIN,
+        Settings.SERVER_OPTIMISER,
+        "Algorithm %s needs training.server-optimiser plain; for %s, set algorithm=fedavg.",
+        name(),
+        SettingType.word(optimiser));
     problems.expect(
         List.of(TensorEncoding.FLOAT32, TensorEncoding.INT64)
             .contains(run.encoding(ShardKind.IMPORTANCE)),
