@@ -299,10 +299,8 @@ public final class Continuation {
     if (RunDefinition.isSteered(run) && !TableDefaults.continues(draft)) {
       dropped.addAll(List.of(ALGORITHM, Settings.WIDTH, Settings.MAX_WIDTH));
     }
-    if (!isCut(run) && FineTuning.suits(run)) {
-      FineTuning.DEFAULTS.stream()
-          .filter(choice -> choice.isIn(run))
-          .forEach(choice -> dropped.add(choice.setting()));
+    if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
+      FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
     }
     if (draft.isPrivate() != (run.getPrivacy() != null)) { // noise may have made it private
       dropped.addAll(OF_PRIVACY);

@@ -27,7 +27,7 @@ final class FineTuning {
 
   private static final String REASON = "the model is trained already";
 
-  /** They are for Adam. Each one yields to a value that the user or the series has. */
+  /** They are for Adam. A series that has values of its own gets none of them. */
   static final List<Choice<?>> DEFAULTS =
       List.of(
           new Choice<>(LEARNING_RATE, 0.02, REASON),
@@ -38,10 +38,14 @@ final class FineTuning {
 
   /** A model that gets new classes or is cut has much to learn, and keeps the usual steps. */
   static void choose(RunDraft draft) {
-    if (DEFAULTS.stream().anyMatch(choice -> draft.chosen(choice.setting()).isPresent())
+    boolean isChosen =
+        DEFAULTS.stream()
+            .map(Choice::setting)
+            .anyMatch(setting -> draft.chosen(setting).isPresent() || draft.inherits(setting));
+    if (isChosen
         || draft.is(POLICY, UnitPruning.NAME)
         || draft.get(DENSITY).or(() -> draft.get(MAX_DENSITY)).isPresent()
-        || !hasAdam(draft)
+        || !draft.get(SERVER_OPTIMISER).stream().allMatch(ServerOptimiser.ADAM::equals)
         || draft.solves()) {
       return;
     }
@@ -57,19 +61,14 @@ final class FineTuning {
     if (suits(run) && (keepsTask || isExported(run))) {
       DEFAULTS.stream()
           .filter(choice -> draft.ofAlgorithm(choice.setting()).isEmpty())
-          .filter(choice -> !draft.inherits(choice.setting()))
           .forEach(draft::choose);
     }
   }
 
-  /**
-   * Adam is the default wherever these steps suit, so a series hands down only other optimisers.
-   */
-  private static boolean hasAdam(RunDraft draft) {
-    return draft
-        .get(SERVER_OPTIMISER)
-        .map(ServerOptimiser.ADAM::equals)
-        .orElse(!draft.inherits(SERVER_OPTIMISER));
+  /** Whether a run has no other steps than these or the usual ones, so it hands none down. */
+  static boolean hasNoOwnSteps(TrainingRun run) {
+    return suits(run)
+        && DEFAULTS.stream().allMatch(one -> one.isIn(run) || !one.setting().isChanged(run));
   }
 
   /** Whether the run starts from weights of a classifier that gets Adam by default. */
