@@ -2,7 +2,9 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.CLASSES;
+import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
@@ -25,7 +27,7 @@ final class FineTuning {
 
   private static final String REASON = "the model is trained already";
 
-  /** They count together, and only if nobody has chosen one of these settings. */
+  /** They are for Adam. A series that has values of its own gets none of them. */
   static final List<Choice<?>> DEFAULTS =
       List.of(
           new Choice<>(LEARNING_RATE, 0.02, REASON),
@@ -39,10 +41,11 @@ final class FineTuning {
     boolean isChosen =
         DEFAULTS.stream()
             .map(Choice::setting)
-            .anyMatch(setting -> draft.isDecided(setting) || draft.content(setting).isPresent());
+            .anyMatch(setting -> draft.chosen(setting).isPresent() || draft.inherits(setting));
     if (isChosen
         || draft.is(POLICY, UnitPruning.NAME)
-        || Continuation.hasDensity(draft)
+        || draft.get(DENSITY).or(() -> draft.get(MAX_DENSITY)).isPresent()
+        || !draft.get(SERVER_OPTIMISER).stream().allMatch(ServerOptimiser.ADAM::equals)
         || draft.solves()) {
       return;
     }
@@ -60,6 +63,12 @@ final class FineTuning {
           .filter(choice -> draft.ofAlgorithm(choice.setting()).isEmpty())
           .forEach(draft::choose);
     }
+  }
+
+  /** Whether a run has no other steps than these or the usual ones, so it hands none down. */
+  static boolean hasNoOwnSteps(TrainingRun run) {
+    return suits(run)
+        && DEFAULTS.stream().allMatch(one -> one.isIn(run) || !one.setting().isChanged(run));
   }
 
   /** Whether the run starts from weights of a classifier that gets Adam by default. */

@@ -6,11 +6,14 @@ import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
+import java.util.List;
 
 /** Federated averaging: each agent takes some SGD steps, and sends the change of its model. */
 public final class FedAvg extends NetworkAlgorithm {
@@ -29,6 +32,16 @@ public final class FedAvg extends NetworkAlgorithm {
   @Override
   public Disclosure disclosure() {
     return Disclosure.POOLED_SUMS;
+  }
+
+  @Override
+  public List<Setting<?>> dependentDefaults() {
+    return List.of(Settings.BITS.otherwise(FedAvg::bits));
+  }
+
+  /** Scripts with networks of their own may send values of any scale, so they get no rounding. */
+  static int bits(TrainingRun run) {
+    return Settings.canQuantise(run) ? 8 : 0;
   }
 
   @Override

@@ -8,14 +8,18 @@ import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.policy.WidthPolicy;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.Steering;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
@@ -26,6 +30,9 @@ import java.util.List;
  * model's errors on rows that they hold out. Those decide the width, the learning rate and the end.
  */
 public final class TableFedAvg extends NetworkAlgorithm {
+
+  /** Largest change of a parameter in a round / learning rate. Clipped gradients need little. */
+  private static final double RANGE = 4;
 
   @Override
   public String name() {
@@ -43,6 +50,26 @@ public final class TableFedAvg extends NetworkAlgorithm {
         new Choice<>(Settings.NETWORK, Steering.NETWORK, "its width can change"),
         new Choice<>(
             Settings.POLICY, WidthPolicy.NAME, "validation decides how many neurons are needed"));
+  }
+
+  @Override
+  public List<Setting<?>> dependentDefaults() {
+    return List.of(
+        Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
+        Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
+        Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
+        Settings.MAX_WIDTH.otherwise(_ -> Steering.MAX_WIDTH),
+        Settings.WIDTH.otherwise(run -> Math.min(64, run.getPruning().getMaxWidth())),
+        Settings.BITS.otherwise(FedAvg::bits),
+        Settings.IMPORTANCE_ENCODING.otherwise(
+            run -> run.getPrivacy() == null ? TensorEncoding.FLOAT32 : TensorEncoding.INT64));
+  }
+
+  /** The largest learning rate that a private run allows for its batch. */
+  private static double learningRate(TrainingRun run) {
+    return Math.min(
+        DataSettings.hasTarget(run) ? 0.1 : Steering.MAX_LEARNING_RATE,
+        run.getTraining().getBatchSize() / 100.0);
   }
 
   @Override
@@ -75,8 +102,25 @@ public final class TableFedAvg extends NetworkAlgorithm {
     problems.expect(
         definition.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         Settings.EVALUATION_MODE,
-        "With algorithm %s, the agents validate already; leave evaluation.mode out.",
+        "With algorithm %s, the agents validate already; leave evaluation.mode out, or set algorithm=fedavg.",
         name());
+    problems.expect(
+        definition.getParticipation().getParticipants() == null,
+        Settings.PARTICIPANTS,
+        "Algorithm %s compares the validation of all agents from round to round; leave agents.participants out, or set algorithm=fedavg.",
+        name());
+    problems.expect(
+        run.fleetQuantile().isEmpty(),
+        Settings.COST,
+        "Algorithm %s does not use measured costs; leave cost out, or use --pruning prunefl.",
+        name());
+    ServerOptimiser optimiser = definition.getTraining().getServerOptimiser();
+    problems.expect(
+        optimiser == ServerOptimiser.PLAIN,
+        Settings.SERVER_OPTIMISER,
+        "Algorithm %s needs training.server-optimiser plain; for %s, set algorithm=fedavg.",
+        name(),
+        SettingType.word(optimiser));
     problems.expect(
         List.of(TensorEncoding.FLOAT32, TensorEncoding.INT64)
             .contains(run.encoding(ShardKind.IMPORTANCE)),
