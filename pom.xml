@@ -68,6 +68,7 @@
     <assertj.version>3.27.7</assertj.version>
     <boofcv.version>1.2.2</boofcv.version>
     <bouncycastle.version>1.87</bouncycastle.version>
+    <commons-codec.version>1.22.1</commons-codec.version>
     <fastcsv.version>4.1.0</fastcsv.version>
     <fastexcel.version>0.19.0</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
@@ -356,6 +357,11 @@
         <groupId>org.apache.avro</groupId>
         <artifactId>avro</artifactId>
         <version>${avro.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-codec</groupId>
+        <artifactId>commons-codec</artifactId>
+        <version>${commons-codec.version}</version>
       </dependency>
       <dependency>
         <groupId>org.bouncycastle</groupId>

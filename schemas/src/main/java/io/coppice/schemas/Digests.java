@@ -1,8 +1,8 @@
 package io.coppice.schemas;
 
+import io.coppice.common.Buffers;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
-import org.apache.kafka.common.utils.Utils;
 
 /** Digests as text. */
 public final class Digests {
@@ -13,7 +13,7 @@ public final class Digests {
 
   /** All digits, in hexadecimal. */
   public static String hex(ByteBuffer digest) {
-    return HexFormat.of().formatHex(Utils.toArray(digest));
+    return HexFormat.of().formatHex(Buffers.toArray(digest));
   }
 
   /** Enough digits to tell two digests apart. */

@@ -5,7 +5,7 @@ import io.coppice.common.user.UserError;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import org.apache.kafka.common.utils.Utils;
+import org.apache.commons.codec.digest.MurmurHash2;
 
 /** Keys and partitions of records. Keys are plain text, so every tool shows them. */
 public final class LogKeys {
@@ -78,7 +78,8 @@ public final class LogKeys {
 
   /** Partition of a topic by run: Kafka's default for the run id as key. */
   public static int runPartition(String runId, int partitions) {
-    return Utils.toPositive(Utils.murmur2(runId.getBytes(StandardCharsets.UTF_8))) % partitions;
+    byte[] key = runId.getBytes(StandardCharsets.UTF_8);
+    return (MurmurHash2.hash32(key, key.length) & Integer.MAX_VALUE) % partitions;
   }
 
   /**

@@ -1,5 +1,7 @@
 package io.coppice.schemas;
 
+import io.coppice.common.Buffers;
+import io.coppice.common.Caches;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -14,10 +16,7 @@ import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.Arrays;
 import java.util.HexFormat;
-import org.apache.kafka.common.cache.Cache;
-import org.apache.kafka.common.cache.LRUCache;
-import org.apache.kafka.common.cache.SynchronizedCache;
-import org.apache.kafka.common.utils.Utils;
+import java.util.Map;
 import org.bouncycastle.math.ec.rfc8032.Ed25519;
 
 /**
@@ -45,8 +44,8 @@ public final class Signatures {
    * Digests of the latest signatures that were valid, each with its message and key. A partner
    * meets each signature three times: to unblind, to verify the round, and to recompute the model.
    */
-  private static final Cache<ByteBuffer, Boolean> VALID =
-      new SynchronizedCache<>(new LRUCache<>(4096));
+  private static final Map<ByteBuffer, Boolean> VALID =
+      Caches.lru(4096);
 
   private Signatures() {}
 
@@ -79,7 +78,7 @@ public final class Signatures {
     }
     try {
       return KeyFactory.getInstance(ALGORITHM)
-          .generatePublic(new X509EncodedKeySpec(Utils.toArray(der)));
+          .generatePublic(new X509EncodedKeySpec(Buffers.toArray(der)));
     } catch (InvalidKeySpecException e) {
       throw new IllegalArgumentException(NOT_A_KEY, e);
     } catch (NoSuchAlgorithmException e) {
@@ -104,7 +103,7 @@ public final class Signatures {
       throw new IllegalArgumentException(
           "Nothing can be signed: the key is not an Ed25519 private key.");
     }
-    byte[] message = Utils.toArray(digest);
+    byte[] message = Buffers.toArray(digest);
     byte[] signature = new byte[Ed25519.SIGNATURE_SIZE];
     Ed25519.sign(secret.getBytes().orElseThrow(), 0, message, 0, message.length, signature, 0);
     return ByteBuffer.wrap(signature);
@@ -180,12 +179,12 @@ public final class Signatures {
       return false;
     }
     Ed25519.PublicPoint point =
-        Ed25519.validatePublicKeyPartialExport(Utils.toArray(der), DER_PREFIX.length);
+        Ed25519.validatePublicKeyPartialExport(Buffers.toArray(der), DER_PREFIX.length);
     // RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them.
     return point == null
         ? verifyWithJdk(digest, signed, publicKey(der))
         : Ed25519.verify(
-            Utils.toArray(signed), 0, point, Utils.toArray(digest), 0, digest.remaining());
+            Buffers.toArray(signed), 0, point, Buffers.toArray(digest), 0, digest.remaining());
   }
 
   /**
@@ -204,7 +203,7 @@ public final class Signatures {
       Signature signature = Signature.getInstance(ALGORITHM);
       signature.initVerify(key);
       signature.update(digest.duplicate());
-      return signature.verify(Utils.toArray(signed));
+      return signature.verify(Buffers.toArray(signed));
     } catch (NoSuchAlgorithmException e) {
       throw missing(e);
     } catch (GeneralSecurityException e) {

@@ -2,6 +2,7 @@ package io.coppice.aggregator.records;
 
 import io.coppice.aggregator.state.Reference;
 import io.coppice.aggregator.state.TaskPosition;
+import io.coppice.common.Buffers;
 import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.Participant;
 import io.coppice.run.ledger.RunProgress;
@@ -16,7 +17,6 @@ import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Encodes entries of state stores with Avro's single-object encoding. It needs no registry. Each
@@ -52,7 +52,7 @@ public final class StateCodec {
 
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
     try {
-      return Utils.toArray(encoder.encode(entry));
+      return Buffers.toArray(encoder.encode(entry));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

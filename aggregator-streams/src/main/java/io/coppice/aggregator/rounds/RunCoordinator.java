@@ -9,6 +9,7 @@ import static java.util.stream.Collectors.groupingBy;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
+import io.coppice.common.Buffers;
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Admission;
@@ -64,7 +65,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.apache.kafka.common.utils.Utils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -720,7 +720,7 @@ final class RunCoordinator {
   }
 
   private static String attempt(String agentId, ByteBuffer submission) {
-    return agentId + "/" + HexFormat.of().formatHex(Utils.toArray(submission)) + "/";
+    return agentId + "/" + HexFormat.of().formatHex(Buffers.toArray(submission)) + "/";
   }
 
   /**

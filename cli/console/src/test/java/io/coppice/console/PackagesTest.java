@@ -76,6 +76,24 @@ class PackagesTest {
         .check(PRODUCT);
   }
 
+  /** Any release of Kafka may change the packages that its Javadoc does not list. */
+  @Test
+  void onlyTheEmbeddedBrokerUsesKafkasInternals() {
+    String publicPackages =
+        "clients\\.(admin|consumer|producer)"
+            + "|common(\\.(acl|config|errors|header|metrics|resource|serialization))?"
+            + "|streams(\\.(errors|processor|processor\\.api|query|state))?";
+    String publicClass = "org\\.apache\\.kafka\\.(" + publicPackages + ")\\.[A-Z]";
+
+    noClasses()
+        .that()
+        .resideOutsideOfPackage("io.coppice.embedded..")
+        .should()
+        .dependOnClassesThat()
+        .haveNameMatching("(?!" + publicClass + ")(org\\.apache\\.)?kafka\\..*")
+        .check(PRODUCT);
+  }
+
   @Test
   void packagesFormNoCycle() {
     assertThat(PRODUCT.contain(RunDefinition.class)).as("other modules are read").isTrue();

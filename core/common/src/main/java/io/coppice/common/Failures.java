@@ -2,6 +2,7 @@ package io.coppice.common;
 
 import java.util.Optional;
 import java.util.function.Function;
+import org.slf4j.LoggerFactory;
 
 /** Throws faults, and finds the causes of exceptions. */
 public final class Failures {
@@ -11,6 +12,22 @@ public final class Failures {
   public static <T> void throwIf(Optional<T> fault, Function<T, RuntimeException> exception) {
     if (fault.isPresent()) {
       throw exception.apply(fault.get());
+    }
+  }
+
+  /**
+   * Closes a resource and only logs a failure, so that the caller can still close its others.
+   *
+   * @param resource may be null
+   * @param name for the log, such as "the relay"
+   */
+  public static void closeQuietly(AutoCloseable resource, String name) {
+    try {
+      if (resource != null) {
+        resource.close();
+      }
+    } catch (Exception | Error e) {
+      LoggerFactory.getLogger(Failures.class).warn("Could not close {}.", name, e);
     }
   }
 

@@ -83,7 +83,8 @@ public final class WholeFile {
     flush(directory);
   }
 
-  private static void flush(Path path) throws IOException {
+  /** Makes a file, or the list of a directory's files, survive a crash of the machine. */
+  public static void flush(Path path) throws IOException {
     if (Files.isDirectory(path) && System.getProperty("os.name").startsWith("Windows")) {
       return; // Windows cannot open a directory
     }

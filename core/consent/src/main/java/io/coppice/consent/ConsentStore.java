@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.cfg.EnumFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.coppice.common.Caches;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.data.table.SchemaDifference;
@@ -28,9 +29,6 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.apache.kafka.common.cache.Cache;
-import org.apache.kafka.common.cache.LRUCache;
-import org.apache.kafka.common.cache.SynchronizedCache;
 
 /**
  * Keeps a {@link ConsentState} in files. They are read each time, because a terminal may answer for
@@ -53,8 +51,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
           .build();
 
   /** By their text. A partner reads its answers twice a second, and they rarely change. */
-  private static final Cache<String, Agreement> PARSED =
-      new SynchronizedCache<>(new LRUCache<>(16));
+  private static final Map<String, Agreement> PARSED = Caches.lru(16);
 
   /** The state without the budget, so that a damaged budget stops only the runs that need it. */
   ConsentState read() {

@@ -1,6 +1,7 @@
 package io.coppice.consent;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
@@ -34,7 +35,6 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.apache.kafka.common.errors.SerializationException;
-import org.apache.kafka.common.utils.Utils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -267,7 +267,7 @@ public final class RollbackDetector implements AutoCloseable {
   @Override
   public void close() {
     tasks.close();
-    Utils.closeQuietly(reader, "the reader of the ledger");
-    Utils.closeQuietly(source, "the reader of offsets");
+    Failures.closeQuietly(reader, "the reader of the ledger");
+    Failures.closeQuietly(source, "the reader of offsets");
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.run;
 
 import static io.coppice.common.Preconditions.illegal;
 
+import io.coppice.common.Buffers;
 import io.coppice.engine.encoding.Encoding;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
@@ -12,7 +13,6 @@ import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.apache.kafka.common.utils.Utils;
 
 /** Converts tensors and masks between log records and memory. */
 public final class LogTensors {
@@ -69,7 +69,7 @@ public final class LogTensors {
   public static Mask fromLog(ParameterLayout layout, List<LayerMask> layers) {
     List<byte[]> bitmaps = new ArrayList<>();
     for (LayerMask layer : layers) {
-      bitmaps.add(Utils.toArray(layer.getBitmap()));
+      bitmaps.add(Buffers.toArray(layer.getBitmap()));
     }
     Mask mask = Mask.ofBitmaps(layout, bitmaps);
     for (int l = 0; l < layers.size(); l++) {

@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 import org.apache.kafka.common.Uuid;
-import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
 import org.apache.kafka.metadata.storage.Formatter;
 import org.apache.kafka.server.common.MetadataVersion;
@@ -137,7 +136,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
   /** Releases the lock. */
   @Override
   public void close() {
-    Utils.closeQuietly(lockFile, "the broker's lock"); // the end of the process releases it, too
+    Failures.closeQuietly(lockFile, "the broker's lock"); // the end of the process releases it, too
   }
 
   private static EmbeddedClusterException unusable(Path path, Exception e) {

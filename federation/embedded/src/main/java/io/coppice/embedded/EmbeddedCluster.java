@@ -1,5 +1,6 @@
 package io.coppice.embedded;
 
+import io.coppice.common.Failures;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ReleasedSchemas;
 import io.coppice.schemas.Topic;
@@ -9,11 +10,11 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import org.apache.commons.io.FileUtils;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Broker, schema registry and topics for runs in this process. All data is in one directory, and
@@ -146,10 +147,11 @@ public final class EmbeddedCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    Utils.closeQuietly(registry, "the registry");
+    Failures.closeQuietly(registry, "the registry");
     broker.close();
     if (temporary != null) {
-      Utils.closeQuietly(() -> Utils.delete(temporary.toFile()), "the cluster's directory");
+      Failures.closeQuietly(
+          () -> FileUtils.deleteDirectory(temporary.toFile()), "the cluster's directory");
     }
   }
 }

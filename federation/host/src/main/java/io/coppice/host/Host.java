@@ -2,6 +2,7 @@ package io.coppice.host;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -25,7 +26,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Hosts a coalition in this process: the log, the services, and the relay for partners. They work
@@ -147,7 +147,7 @@ public final class Host implements AutoCloseable {
 
   @Override
   public void close() {
-    Utils.closeQuietly(relay, "the relay");
+    Failures.closeQuietly(relay, "the relay");
     services.close();
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.host;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
@@ -13,7 +14,6 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.apache.kafka.common.utils.Utils;
 
 /** Aggregator, pruning service and page in this process, each on threads of its own. */
 public final class HostServices implements AutoCloseable {
@@ -123,7 +123,7 @@ public final class HostServices implements AutoCloseable {
     // In parallel, because each waits for its last poll.
     Stream.<AutoCloseable>of(aggregator, pruning, page)
         .parallel()
-        .forEach(service -> Utils.closeQuietly(service, "a service"));
-    cluster.ifPresent(last -> Utils.closeQuietly(last, "the broker"));
+        .forEach(service -> Failures.closeQuietly(service, "a service"));
+    cluster.ifPresent(last -> Failures.closeQuietly(last, "the broker"));
   }
 }

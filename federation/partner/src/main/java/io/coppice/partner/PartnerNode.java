@@ -8,6 +8,7 @@ import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Budget;
@@ -63,7 +64,6 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.apache.kafka.common.utils.Utils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -274,7 +274,7 @@ public final class PartnerNode implements AutoCloseable {
       try {
         return new PartnerNode(this, lock);
       } catch (InterruptedException | RuntimeException e) {
-        Utils.closeQuietly(lock, "the directory's lock");
+        Failures.closeQuietly(lock, "the directory's lock");
         throw e;
       }
     }
@@ -492,8 +492,8 @@ public final class PartnerNode implements AutoCloseable {
     tasks.close();
     agent.close();
     keeper.close();
-    Utils.closeQuietly(detector, "the rollback detector");
-    Utils.closeQuietly(lock, "the directory's lock");
+    Failures.closeQuietly(detector, "the rollback detector");
+    Failures.closeQuietly(lock, "the directory's lock");
     ended.countDown();
   }
 

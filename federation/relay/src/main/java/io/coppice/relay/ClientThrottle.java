@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Comparator.comparingInt;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import io.coppice.common.Caches;
 import io.coppice.run.relay.RelayClient;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
 import io.netty.buffer.Unpooled;
@@ -39,13 +40,13 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
-import org.apache.kafka.common.cache.LRUCache;
 
 /**
  * Gives each client its share of the relay's connections, memory and time. A client is a partner,
@@ -123,7 +124,7 @@ final class ClientThrottle implements NettyServerCustomizer {
   private final Sessions sessions;
   private final Optional<SSLContext> tls;
   private final Path spools;
-  private final LRUCache<String, Client> clients = new LRUCache<>(20_000);
+  private final Map<String, Client> clients = Caches.lru(20_000);
 
   /** The least recently used first, as in the pools of partners. */
   private final Set<Connection> strangers = new LinkedHashSet<>();

@@ -2,6 +2,7 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.Caches;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.run.privacy.Voucher;
@@ -29,9 +30,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.apache.kafka.common.cache.Cache;
-import org.apache.kafka.common.cache.LRUCache;
-import org.apache.kafka.common.cache.SynchronizedCache;
 
 /**
  * The partners that were invited: a file for each, which holds public keys only. Relays that share
@@ -65,8 +63,7 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
   private static final int VALID_DAYS = 14;
 
   /** By name and content. Each request reads its partner's file, so a withdrawal counts at once. */
-  private static final Cache<List<String>, Partner> PARSED =
-      new SynchronizedCache<>(new LRUCache<>(4096));
+  private static final Map<List<String>, Partner> PARSED = Caches.lru(4096);
 
   /**
    * An invited partner.

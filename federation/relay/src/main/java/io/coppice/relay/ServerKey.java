@@ -12,7 +12,7 @@ import java.security.KeyStore;
 import java.util.Base64;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
-import org.apache.kafka.common.utils.Utils;
+import org.apache.commons.io.FileUtils;
 
 /**
  * The key and certificate with which a relay speaks TLS. The certificate signs itself: invitations
@@ -84,7 +84,7 @@ public record ServerKey(KeyStore store) {
     } catch (FileAlreadyExistsException e) {
       // Another process was faster: its key counts.
     }
-    Utils.delete(part.getParent().toFile());
+    FileUtils.deleteDirectory(part.getParent().toFile());
   }
 
   /** The certificate for invitations, in base64. */

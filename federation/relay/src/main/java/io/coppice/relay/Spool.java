@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.coppice.common.Failures;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -13,7 +14,6 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.UUID;
-import org.apache.kafka.common.utils.Utils;
 
 /** Uploaded bytes that wait on disk. The file disappears when it is closed, or the process dies. */
 final class Spool implements AutoCloseable {
@@ -57,6 +57,6 @@ final class Spool implements AutoCloseable {
 
   @Override
   public void close() {
-    Utils.closeQuietly(file, "an upload");
+    Failures.closeQuietly(file, "an upload");
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.relay;
 
+import io.coppice.common.Caches;
 import io.coppice.common.Figures;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.relay.Uploads.Id;
@@ -32,8 +33,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
-import org.apache.kafka.common.cache.Cache;
-import org.apache.kafka.common.cache.LRUCache;
 
 /**
  * Writes for all partners. Their transactions arrive in parts. Complete ones that wait share the
@@ -96,7 +95,7 @@ final class Writes implements AutoCloseable {
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
   private final RestartingWorker<Writer> writer;
 
-  private final Cache<Id, CompletableFuture<Long>> commits = new LRUCache<>(REMEMBERED);
+  private final Map<Id, CompletableFuture<Long>> commits = Caches.lru(REMEMBERED);
 
   /**
    * @param transactionalId must be the same after a restart, and another one for each relay

@@ -1,5 +1,6 @@
 package io.coppice.schemas.keys;
 
+import io.coppice.common.Buffers;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.TrustedKey;
 import java.io.IOException;
@@ -16,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * A text file with the agents that a run trusts. Each line has an agent id and a public key in
@@ -44,7 +44,7 @@ public final class TrustedKeysFile {
   }
 
   private static String base64(ByteBuffer bytes) {
-    return Base64.getEncoder().encodeToString(Utils.toArray(bytes));
+    return Base64.getEncoder().encodeToString(Buffers.toArray(bytes));
   }
 
   /**

@@ -21,8 +21,8 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
+import org.apache.commons.io.FileUtils;
 import org.apache.kafka.clients.admin.Admin;
-import org.apache.kafka.common.utils.Utils;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -111,7 +111,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
         aggregators.forEach(AggregatorService::close);
       }
     } finally {
-      Utils.delete(directory.toFile());
+      FileUtils.deleteDirectory(directory.toFile());
     }
   }
 

@@ -31,7 +31,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
-import org.apache.kafka.common.utils.Utils;
+import org.apache.commons.io.FileUtils;
 import picocli.CommandLine;
 
 /**
@@ -111,7 +111,7 @@ public final class RelayLoad {
       load.measure(isRelayed);
     } finally {
       broker.destroyForcibly().waitFor();
-      Utils.delete(directory.toFile());
+      FileUtils.deleteDirectory(directory.toFile());
     }
   }
 

@@ -54,7 +54,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * A federation in this process: aggregator, pruning service and agents on a broker of their own.
@@ -319,8 +318,8 @@ public final class Federation implements AutoCloseable {
   @Override
   public void close() {
     // In parallel, because each waits for its last poll.
-    keepers.parallelStream().forEach(keeper -> Utils.closeQuietly(keeper, "a keeper"));
-    Utils.closeQuietly(sharedReader, "the shared reader");
+    keepers.parallelStream().forEach(keeper -> Failures.closeQuietly(keeper, "a keeper"));
+    Failures.closeQuietly(sharedReader, "the shared reader");
     services.close();
   }
 }

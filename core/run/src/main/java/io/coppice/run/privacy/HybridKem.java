@@ -1,5 +1,7 @@
 package io.coppice.run.privacy;
 
+import io.coppice.common.Buffers;
+import io.coppice.common.Caches;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Signatures;
 import java.nio.ByteBuffer;
@@ -9,13 +11,10 @@ import java.security.KeyFactory;
 import java.security.PublicKey;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.HexFormat;
+import java.util.Map;
 import javax.crypto.DecapsulateException;
 import javax.crypto.KEM;
 import javax.crypto.SecretKey;
-import org.apache.kafka.common.cache.Cache;
-import org.apache.kafka.common.cache.LRUCache;
-import org.apache.kafka.common.cache.SynchronizedCache;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Gives an agent and a keeper a shared secret without an answer from the keeper. It combines
@@ -45,8 +44,7 @@ final class HybridKem {
   private record Encoded(String algorithm, ByteBuffer der) {}
 
   /** An agent uses the same keys in every round. */
-  private static final Cache<Encoded, PublicKey> KEYS =
-      new SynchronizedCache<>(new LRUCache<>(256));
+  private static final Map<Encoded, PublicKey> KEYS = Caches.lru(256);
 
   private HybridKem() {}
 
@@ -88,7 +86,7 @@ final class HybridKem {
 
   /** Reads a public key from its X.509 encoding. */
   static PublicKey key(String algorithm, ByteBuffer der) throws GeneralSecurityException {
-    byte[] bytes = Utils.toArray(der);
+    byte[] bytes = Buffers.toArray(der);
     Encoded encoded = new Encoded(algorithm, ByteBuffer.wrap(bytes));
     PublicKey key = KEYS.get(encoded);
     if (key == null) {

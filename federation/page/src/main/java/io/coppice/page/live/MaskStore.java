@@ -1,5 +1,6 @@
 package io.coppice.page.live;
 
+import io.coppice.common.Buffers;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader;
@@ -10,7 +11,6 @@ import io.coppice.schemas.MaskPublished;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.LinkedHashMap;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * The bits of masks. Keeps the most recently used ones and reads others from the log. Shared by all
@@ -89,7 +89,7 @@ final class MaskStore {
   private static byte[] bits(MaskPublished mask) {
     ByteArrayOutputStream bits = new ByteArrayOutputStream();
     for (LayerMask layer : mask.getLayers()) {
-      bits.writeBytes(Utils.toArray(layer.getBitmap()));
+      bits.writeBytes(Buffers.toArray(layer.getBitmap()));
     }
     return bits.toByteArray();
   }

@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * The models of a partner. Each has a directory that never changes, so one link replaces a model
@@ -310,6 +309,6 @@ public record ModelStore(PartnerHome home) {
           Files.deleteIfExists(part);
           Files.createSymbolicLink(part, target);
         });
-    Utils.flushDir(link.toAbsolutePath().getParent());
+    WholeFile.flush(link.toAbsolutePath().getParent());
   }
 }
