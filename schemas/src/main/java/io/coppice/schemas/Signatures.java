@@ -114,10 +114,20 @@ public final class Signatures {
    * it.
    */
   public static SignatureCopy copy(UpdateSubmitted signed, PrivateKey key) {
+    return new SignatureCopy(derivePublicKey(key), signed.getSignature());
+  }
+
+  /**
+   * Computes the public key of a private one (RFC 8032, section 5.1.5), in the form of {@link
+   * #encode}. The JDK has no method for it.
+   *
+   * @param key must be an Ed25519 key
+   */
+  public static ByteBuffer derivePublicKey(PrivateKey key) {
     byte[] der = Arrays.copyOf(DER_PREFIX, DER_PREFIX.length + Ed25519.PUBLIC_KEY_SIZE);
     Ed25519.generatePublicKey(
         ((EdECPrivateKey) key).getBytes().orElseThrow(), 0, der, DER_PREFIX.length);
-    return new SignatureCopy(ByteBuffer.wrap(der), signed.getSignature());
+    return ByteBuffer.wrap(der);
   }
 
   /** Whether a shard has a copy of a signature that is not valid for its submission and key. */
