@@ -80,6 +80,7 @@
     <jazzer.version>0.30.0</jazzer.version>
     <jline.version>3.30.14</jline.version>
     <jmh.version>1.37</jmh.version>
+    <jmustache.version>1.16</jmustache.version>
     <jqwik.version>1.9.3</jqwik.version>
     <kafka.version>4.3.1</kafka.version>
     <log4j.version>2.25.5</log4j.version>
@@ -413,6 +414,11 @@
             <artifactId>*</artifactId>
           </exclusion>
         </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.samskivert</groupId>
+        <artifactId>jmustache</artifactId>
+        <version>${jmustache.version}</version>
       </dependency>
       <dependency>
         <groupId>de.siegmar</groupId>

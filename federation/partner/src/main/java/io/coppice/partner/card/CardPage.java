@@ -1,6 +1,9 @@
 package io.coppice.partner.card;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.samskivert.mustache.Escapers;
+import com.samskivert.mustache.Mustache;
+import com.samskivert.mustache.Template;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
@@ -10,163 +13,164 @@ import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
 import io.coppice.run.view.RunView;
+import java.io.StringReader;
+import java.util.ArrayList;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Function;
-import java.util.function.ToDoubleFunction;
-import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** A model card as one HTML file without scripts, so that people can mail and print it. */
+/**
+ * Renders a model card as one HTML file without scripts, so that people can mail and print it. This
+ * class formats the values. The markup is in {@code card.mustache}, which escapes all of them.
+ */
 final class CardPage {
 
   /** Nobody can read a larger confusion matrix. The JSON has it. */
   private static final int MAX_CLASSES = 30;
 
-  private final StringBuilder html = new StringBuilder(Resources.text(CardPage.class, "card.html"));
+  private static final Template PAGE =
+      Mustache.compiler()
+          .strictSections(true)
+          .emptyStringIsFalse(true)
+          .withFormatter(value -> PlainText.line(value.toString()))
+          .withEscaper(Escapers.simple(new String[][] {{"&", "&amp;"}, {"<", "&lt;"}}))
+          .withLoader(name -> new StringReader(template(name)))
+          .compile(template("card"));
 
-  /** The name of the predicted number, with its unit. */
-  private String target;
+  private record Fact(String name, String text) {}
 
-  String of(JsonNode card, String summary, List<Diagnostic> warnings) {
-    JsonNode data = card.path("data");
-    JsonNode columns = data.path("columns");
-    target =
-        data.path("label").asText("value")
-            + data.at("/target/unit").asText().replaceFirst(".+", " ($0)");
-    add(
-        "<p class=soft>Model card%s</p>",
-        card.has("own") ? ". Your own copy: it includes results on your data." : "");
-    add("<h1>%s</h1>", card.path("run"));
-    warnings.forEach(warning -> add("<p class=warning>%s</p>", warning));
-    add("<p>%s</p><dl>", summary);
-    fact(
-        "Predicts",
-        data.path("label").asText("label")
-            + ": "
-            + (data.has("target")
-                ? "a number " + data.at("/target/unit").asText().replaceFirst(".+", "in $0")
-                : list(data.path("classes"), JsonNode::asText)));
-    fact(
-        "Inputs",
-        columns.isEmpty()
-            ? list(card.path("input"), JsonNode::asText).replace(",", " x")
-                + " values (channels, height, width)"
-            : list(columns, CardPage::column));
-    fact(
-        "Trained by",
-        list(
-                card.path("trainers"),
-                one ->
-                    one.path("name").asText()
-                        + (one.has("samples")
-                            ? " (" + Figures.count(one.get("samples").asInt(), "sample") + ")"
-                            : ""))
-            + (card.path("trainedIn")
-                    .asText(card.path("run").asText())
-                    .equals(card.path("run").asText())
-                ? ""
-                : ", in the earlier run " + card.get("trainedIn").asText()));
-    if (columns.isEmpty() && card.at("/input/1").asInt() > 1) {
-      fact("Field of view", seen(card));
-    }
-    int window = card.at("/input/2").asInt();
-    fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows");
-    fact("Date", card.path("trained").asText().replaceFirst("T.*", ""));
-    fact(
-        "Network",
-        card.path("network").asText()
-            + ", "
-            + Figures.count(card.path("activeParameters").asLong(), "active parameter"));
-    size(card);
-    fact("Remarks", card.path("assessment").asText());
-    add("</dl>");
+  private record Row(String name, List<?> cells) {}
+
+  private CardPage() {}
+
+  private static String template(String name) {
+    return Resources.text(CardPage.class, name + ".mustache");
+  }
+
+  static String of(JsonNode card, String summary, List<Diagnostic> warnings) {
     JsonNode own = card.path("own");
     boolean isUnseen = own.path("unseen").asBoolean();
+    List<Object> tests = new ArrayList<>();
     if (isUnseen) {
-      results("On your test data", own, "");
+      tests.addAll(results(card, "On your test data", own, ""));
     }
-    results(
-        "On the run's test data",
-        card.path("public"),
-        "The operator or the agents measured these results; an audit cannot verify them."
-            + (card.at("/public/choseRound").asBoolean() ? " " + RunView.CHOSEN_BY_SCORE : "")
-            + (card.has("adapted") ? " They describe the common model, before it was adapted." : "")
-            + (card.at("/public/prunedSince").asBoolean()
-                ? " The model was pruned once more after this test."
-                : ""));
-    if (card.has("validation")) {
-      add(
-          "<h2>On the partners' held-out rows</h2><p>The common model has %s; guessing has 1.</p>",
-          card.get("validation"));
-    }
+    tests.addAll(results(card, "On the run's test data", card.path("public"), caveat(card)));
+    String worse = "If the model was trained on %s, expect worse results on new data.";
+    List<?> testsOnSeenData = List.of();
     if (own.path("training").asBoolean()) {
-      results(
-          "On your training data",
-          own,
-          "If the model was trained on them, expect worse results on new data.");
+      testsOnSeenData = results(card, "On your training data", own, worse.formatted("them"));
     } else if (!isUnseen) {
-      results(
-          "On your data",
-          own,
-          "If the model was trained on any of them, expect worse results on new data.");
+      testsOnSeenData = results(card, "On your data", own, worse.formatted("any of them"));
     }
-    if (!card.has("own")) {
-      add(
-          "<p class=soft>To compare thresholds and to see the calibration, add <code>--data</code> with labelled samples to <code>coppice result</code> or <code>coppice model export</code>.</p>");
-    }
-    savings(card.path("pruning"));
-    add("<h2>Privacy and origin</h2><dl>");
-    if (card.has("secureAggregation")) {
-      fact(
-          "Updates",
-          card.get("secureAggregation").asBoolean()
-              ? "Secure aggregation: the log shows only the sums of the partners' updates."
-              : "No secure aggregation: anyone who reads the log sees each agent's updates.");
-    }
-    fact(
-        "Training data",
+    return PAGE.execute(
+        Map.of(
+            "own", card.has("own"),
+            "run", card.path("run").asText(),
+            "warnings", warnings,
+            "summary", summary,
+            "facts", facts(card),
+            "tests", tests,
+            "validation", card.path("validation").asText(),
+            "testsOnSeenData", testsOnSeenData,
+            "savings", savings(card.path("pruning")),
+            "origin", origin(card)));
+  }
+
+  private static String caveat(JsonNode card) {
+    return "The operator or the agents measured these results; an audit cannot verify them."
+        + (card.at("/public/choseRound").asBoolean() ? " " + RunView.CHOSEN_BY_SCORE : "")
+        + (card.has("adapted") ? " They describe the common model, before it was adapted." : "")
+        + (card.at("/public/prunedSince").asBoolean()
+            ? " The model was pruned once more after this test."
+            : "");
+  }
+
+  private static List<Fact> facts(JsonNode card) {
+    JsonNode data = card.path("data");
+    JsonNode columns = data.path("columns");
+    String outputs =
+        data.has("target")
+            ? "a number " + data.at("/target/unit").asText().replaceFirst(".+", "in $0")
+            : list(data.path("classes"), JsonNode::asText);
+    String inputs =
+        columns.isEmpty()
+            ? String.join(" x ", map(card.path("input"), JsonNode::asText))
+                + " values (channels, height, width)"
+            : list(columns, CardPage::column);
+    String run = card.path("run").asText();
+    String trainedIn = card.path("trainedIn").asText(run);
+    String earlier = trainedIn.equals(run) ? "" : ", in the earlier run " + trainedIn;
+    boolean takesImages = columns.isEmpty() && card.at("/input/1").asInt() > 1;
+    int window = card.at("/input/2").asInt();
+    String parameters = Figures.count(card.path("activeParameters").asLong(), "active parameter");
+    String millis = Figures.digits(1000 * card.path("secondsPerAnswer").asDouble(), 2);
+    return present(
+        new Fact("Predicts", data.path("label").asText("label") + ": " + outputs),
+        new Fact("Inputs", inputs),
+        new Fact("Trained by", list(card.path("trainers"), CardPage::trainer) + earlier),
+        new Fact("Field of view", takesImages ? seen(card) : ""),
+        new Fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows"),
+        new Fact("Date", card.path("trained").asText().replaceFirst("T.*", "")),
+        new Fact("Network", card.path("network").asText() + ", " + parameters),
+        size(card),
+        new Fact("File size", Figures.bytes(card.path("bytes").asLong())),
+        new Fact(
+            "Time per answer",
+            millis + " ms or less with Coppice, on the machine that wrote this card"),
+        new Fact("Remarks", card.path("assessment").asText()));
+  }
+
+  private static List<Fact> origin(JsonNode card) {
+    String updates =
+        card.path("secureAggregation").asBoolean()
+            ? "Secure aggregation: the log shows only the sums of the partners' updates."
+            : "No secure aggregation: anyone who reads the log sees each agent's updates.";
+    String privacy =
         card.path("privacy").asText().isEmpty()
             ? "No differential privacy: the model may reveal individual records, and the log of its run even more so."
-            : card.get("privacy").asText());
-    fact("Lineage", list(card.path("lineage"), JsonNode::asText).replace(", ", " ← "));
-    fact("Seal of the run", card.path("seal").asText());
-    fact("SHA-256 of the file", card.path("sha256").asText());
-    fact("Verification", card.path("verification").asText());
-
-    return html + "</dl>\n";
+            : card.get("privacy").asText();
+    return present(
+        new Fact("Updates", card.has("secureAggregation") ? updates : ""),
+        new Fact("Training data", privacy),
+        new Fact("Lineage", String.join(" ← ", map(card.path("lineage"), JsonNode::asText))),
+        new Fact("Seal of the run", card.path("seal").asText()),
+        new Fact("SHA-256 of the file", card.path("sha256").asText()),
+        new Fact("Verification", card.path("verification").asText()));
   }
 
-  private void size(JsonNode card) {
-    double density = card.path("density").asDouble(Double.NaN);
+  private static Fact size(JsonNode card) {
     if (card.has("width")) {
-      fact("Width", card.get("width").asInt() + " neurons per layer");
-    } else if (!Double.isNaN(density)) {
-      fact(
-          "Density",
-          density == 1
-              ? "100 %, not pruned"
-              : Figures.decimals(100 * density, 1) + " % of the weights are left after pruning");
+      return new Fact("Width", card.get("width").asInt() + " neurons per layer");
     }
-    fact("File size", Figures.bytes(card.path("bytes").asLong()));
-    fact(
-        "Time per answer",
-        Figures.digits(1000 * card.path("secondsPerAnswer").asDouble(), 2)
-            + " ms or less with Coppice, on the machine that wrote this card");
+    double density = card.path("density").asDouble(Double.NaN);
+    if (Double.isNaN(density)) {
+      return new Fact("Density", "");
+    }
+    return new Fact(
+        "Density",
+        density == 1
+            ? "100 %, not pruned"
+            : Figures.decimals(100 * density, 1) + " % of the weights are left after pruning");
   }
 
-  private void savings(JsonNode savings) {
-    if (!savings.path("rows").isEmpty()) {
-      add("<h2>What pruning saved</h2><p class=soft>%s</p>", savings.path("note"));
-      add("<figure><table><tr class=soft><th><th>this run<th>unpruned<th>ratio");
-      for (JsonNode row : savings.get("rows")) {
-        add("<tr><th>%s", row.path("name"));
-        row.path("texts").forEach(text -> add("<td>%s", text));
-      }
-      add("</table></figure>");
-    }
+  private static List<?> savings(JsonNode savings) {
+    List<Row> rows =
+        map(
+            savings.path("rows"),
+            row -> new Row(name(row), map(row.path("texts"), JsonNode::asText)));
+    return rows.isEmpty()
+        ? List.of()
+        : List.of(Map.of("note", savings.path("note").asText(), "rows", rows));
+  }
+
+  private static String trainer(JsonNode trainer) {
+    String samples = Figures.count(trainer.path("samples").asInt(), "sample");
+    return name(trainer) + (trainer.has("samples") ? " (" + samples + ")" : "");
   }
 
   private static String column(JsonNode column) {
@@ -180,123 +184,135 @@ final class CardPage {
     return column.path("name").asText() + (values.isEmpty() ? "" : " (" + values + ")");
   }
 
-  private void results(String title, JsonNode test, String caveat) {
+  /** Returns the values for {@code results.mustache}, or nothing if the card lacks this test. */
+  private static List<?> results(JsonNode card, String title, JsonNode test, String caveat) {
     if (test.isMissingNode()) {
-      return;
+      return List.of();
     }
-    add(
-        "<h2>%s</h2><p class=soft>%,d samples. %s Brackets and error bars show 95 %% confidence intervals, assuming independent samples.</p><dl>",
-        title, test.path("samples").asInt(), caveat);
-    fact("Accuracy", estimate(test.path("accuracy")));
-    fact("Mean absolute error", estimate(test.path("meanAbsoluteError")));
-    fact(
-        "Baseline",
-        test.has("guessing")
-            ? number(test.get("guessing"))
-                + (test.has("accuracy")
-                    ? ", by always predicting the most frequent class"
-                    : ", by always predicting the mean")
-            : "");
-    fact("Predicted total / true total", number(test.path("totalRatio")));
-    fact("Mean confidence", number(test.path("meanConfidence")));
-    fact("AUC", number(test.path("auc")));
-    fact(
-        "Left out",
-        test.path("leftOut").asInt() == 0 ? "" : test.get("leftOut") + " without a known label");
-    add("</dl>");
     JsonNode classes = test.path("classes");
-    if (!classes.isEmpty()) {
-      add("<figure><table><tr class=soft><th>class<th>samples<th>recall<th>precision");
-      classes.forEach(
-          one ->
-              add(
-                  "<tr><th>%s<td>%,d<td>%s<td>%s",
-                  one.path("name"),
-                  one.path("samples").asInt(),
-                  estimate(one.path("recall")),
-                  estimate(one.path("precision"))));
-      add("</table></figure>");
-    }
-    classes.valueStream().filter(one -> one.has("thresholds")).forEach(this::thresholds);
-    add("<div class=pictures>");
-    if (test.has("confusion") && classes.size() <= MAX_CLASSES) {
-      confusion(test.get("confusion"), classes);
-    }
-    if (test.has("calibration")) {
-      calibration(test.get("calibration"), classes.isEmpty());
-    }
-    add("</div>");
+    JsonNode data = card.path("data");
+    String target =
+        data.path("label").asText("value")
+            + data.at("/target/unit").asText().replaceFirst(".+", " ($0)");
+    return List.of(
+        Map.of(
+            "title", title,
+            "samples", count(test.path("samples")),
+            "caveat", caveat,
+            "facts", scores(test),
+            "classes", map(classes, CardPage::classRow),
+            "thresholds", thresholds(classes),
+            "confusion", confusion(test.path("confusion"), classes),
+            "calibration", calibration(test.path("calibration"), classes.isEmpty() ? target : "")));
   }
 
-  private void thresholds(JsonNode label) {
-    add(
-        "<figure><figcaption>With <code>coppice predict --threshold %s=P</code>, this class is predicted once its probability reaches P.</figcaption>",
-        Shell.quoted(label.path("name").asText()));
-    add(
-        "<table><tr class=soft><th>threshold P<th>recall of %s<th>precision<th>overall accuracy",
-        label.path("name"));
-    for (JsonNode row : label.get("thresholds")) {
-      add(
-          "<tr><th>%s<td>%s<td>%s<td>%s",
-          row.path("threshold"),
-          estimate(row.path("recall")),
-          estimate(row.path("precision")),
-          number(row.path("accuracy")));
-    }
-    add("</table></figure>");
+  private static List<Fact> scores(JsonNode test) {
+    String guess = test.has("accuracy") ? "the most frequent class" : "the mean";
+    String baseline = number(test.path("guessing")) + ", by always predicting " + guess;
+    int leftOut = test.path("leftOut").asInt();
+    return present(
+        new Fact("Accuracy", estimate(test.path("accuracy"))),
+        new Fact("Mean absolute error", estimate(test.path("meanAbsoluteError"))),
+        new Fact("Baseline", test.has("guessing") ? baseline : ""),
+        new Fact("Predicted total / true total", number(test.path("totalRatio"))),
+        new Fact("Mean confidence", number(test.path("meanConfidence"))),
+        new Fact("AUC", number(test.path("auc"))),
+        new Fact("Left out", leftOut == 0 ? "" : leftOut + " without a known label"));
   }
 
-  private void confusion(JsonNode counts, JsonNode classes) {
-    add(
-        "<figure><figcaption>Confusion matrix: number of samples by true class (rows) and predicted class (columns).</figcaption><table class=matrix><tr><th>");
-    classes.forEach(one -> add("<th>%s", one.path("name")));
+  private static Row classRow(JsonNode label) {
+    return new Row(
+        name(label),
+        List.of(
+            count(label.path("samples")),
+            estimate(label.path("recall")),
+            estimate(label.path("precision"))));
+  }
+
+  private static List<?> thresholds(JsonNode classes) {
+    return classes
+        .valueStream()
+        .filter(label -> label.has("thresholds"))
+        .map(
+            label ->
+                Map.of(
+                    "label", name(label),
+                    "argument", Shell.quoted(name(label)),
+                    "rows", map(label.get("thresholds"), CardPage::thresholdRow)))
+        .toList();
+  }
+
+  private static Row thresholdRow(JsonNode row) {
+    return new Row(
+        row.path("threshold").asText(),
+        List.of(
+            estimate(row.path("recall")),
+            estimate(row.path("precision")),
+            number(row.path("accuracy"))));
+  }
+
+  private static List<Row> confusion(JsonNode counts, JsonNode classes) {
+    if (counts.isMissingNode() || classes.size() > MAX_CLASSES) {
+      return List.of();
+    }
+    List<Row> rows = new ArrayList<>();
     for (int row = 0; row < classes.size(); row++) {
-      add("<tr><th>%s", classes.get(row).path("name"));
       double samples = Math.max(1, classes.get(row).path("samples").asInt());
-      for (int c = 0; c < classes.size(); c++) {
-        int count = counts.path(row).path(c).asInt();
-        add(
-            "<td style='--colour: var(--%s); --share: %.2f'>%,d",
-            c == row ? "leaf" : "bad", Math.sqrt(count / samples), count);
+      List<Object> cells = new ArrayList<>();
+      for (int column = 0; column < classes.size(); column++) {
+        JsonNode count = counts.path(row).path(column);
+        cells.add(
+            Map.of(
+                "colour", column == row ? "leaf" : "bad",
+                "share", String.format(Locale.ROOT, "%.2f", Math.sqrt(count.asInt() / samples)),
+                "count", count(count)));
       }
+      rows.add(new Row(name(classes.get(row)), cells));
     }
-    add("</table></figure>");
+    return rows;
   }
 
-  private void calibration(JsonNode bins, boolean areNumbers) {
+  /**
+   * Places the bins in a reliability diagram of 100 x 100 units.
+   *
+   * @param target the name of the predicted number, with its unit; empty for probabilities
+   */
+  private static List<?> calibration(JsonNode bins, String target) {
+    if (bins.isMissingNode()) {
+      return List.of();
+    }
     DoubleSummaryStatistics range =
-        (areNumbers
-                ? bins.valueStream().flatMap(JsonNode::valueStream).mapToDouble(JsonNode::asDouble)
-                : DoubleStream.of(0, 1))
+        (target.isEmpty()
+                ? DoubleStream.of(0, 1)
+                : bins.valueStream().flatMap(JsonNode::valueStream).mapToDouble(JsonNode::asDouble))
             .summaryStatistics();
-    double span = Math.max(range.getMax() - range.getMin(), Double.MIN_NORMAL);
-    ToDoubleFunction<JsonNode> place = value -> 100 * (value.asDouble() - range.getMin()) / span;
-    add(
-        """
-   <figure><figcaption>Calibration: below the diagonal, the model %s.</figcaption>
-   <svg viewBox='-16 -110 128 126' role=img aria-label='Reliability diagram'>
-   <path d='M0 -100V0H100'/><path d='M0 0L100 -100' stroke-dasharray='2'/>
-   <text x=50 y=14>%s</text><text x=50 y=-11 transform='rotate(-90)'>%s</text>""",
-        areNumbers ? "predicts too much" : "is overconfident",
-        areNumbers ? "predicted " + target : "predicted probability",
-        areNumbers ? "observed " + target : "observed accuracy");
-    for (int at = 0; at <= 100; at += 50) {
-      add(
-          "<text x=%d y=8>%s</text><text x=%1$d y=-5 transform='rotate(-90)'>%2$s</text>",
-          at, Notation.plain(Moments.rounded(range.getMin() + span * at / 100, 3)));
-    }
-    for (JsonNode bin : bins) {
-      add(
-          "<path class=bin d='M%.1f -%.1fV-%.1f'/><circle class=bin r=1.2 cx='%1$.1f' cy='-%4$.1f'/>",
-          Stream.of("predicted", "low", "high", "value")
-              .map(bin::path)
-              .map(place::applyAsDouble)
-              .toArray());
-    }
-    add("</svg></figure>");
+    double min = range.getMin();
+    double span = Math.max(range.getMax() - min, Double.MIN_NORMAL);
+    Function<JsonNode, String> place =
+        value -> String.format(Locale.ROOT, "%.1f", 100 * (value.asDouble() - min) / span);
+    List<?> ticks =
+        IntStream.of(0, 50, 100)
+            .mapToObj(
+                at ->
+                    Map.of(
+                        "at",
+                        at,
+                        "text",
+                        Notation.plain(Moments.rounded(min + span * at / 100, 3))))
+            .toList();
+    List<?> points =
+        map(
+            bins,
+            bin ->
+                Map.of(
+                    "x", place.apply(bin.path("predicted")),
+                    "y", place.apply(bin.path("value")),
+                    "low", place.apply(bin.path("low")),
+                    "high", place.apply(bin.path("high"))));
+    return List.of(Map.of("target", target, "ticks", ticks, "bins", points));
   }
 
-  /** Such as {@code 0.775 (0.625 to 0.877)}; empty if there is none. */
+  /** Formats a value with its interval, as in {@code 0.775 (0.625 to 0.877)}; empty if missing. */
   static String estimate(JsonNode of) {
     return of.isEmpty()
         ? ""
@@ -308,30 +324,24 @@ final class CardPage {
     return value.isNumber() ? Figures.digits(value.asDouble(), 3) : "";
   }
 
+  private static String count(JsonNode value) {
+    return String.format(Locale.ROOT, "%,d", value.asInt());
+  }
+
+  private static String name(JsonNode item) {
+    return item.path("name").asText();
+  }
+
   private static String list(JsonNode items, Function<JsonNode, String> text) {
-    return items.valueStream().map(text).collect(Collectors.joining(", "));
+    return String.join(", ", map(items, text));
   }
 
-  private void fact(String name, String text) {
-    if (!text.isEmpty()) {
-      add("<dt>%s<dd>%s", name, text);
-    }
+  private static <T> List<T> map(JsonNode items, Function<JsonNode, T> function) {
+    return items.valueStream().map(function).toList();
   }
 
-  /**
-   * Strangers choose the names, so all texts are escaped. None of theirs may go into an attribute.
-   */
-  private void add(String format, Object... values) {
-    Object[] escaped =
-        Stream.of(values)
-            .map(value -> value instanceof JsonNode node ? node.asText() : value)
-            .map(
-                value ->
-                    value instanceof String text
-                        ? PlainText.line(text).replace("&", "&amp;").replace("<", "&lt;")
-                        : value)
-            .toArray();
-    html.append(String.format(Locale.ROOT, format, escaped)).append('\n');
+  private static List<Fact> present(Fact... facts) {
+    return Stream.of(facts).filter(fact -> !fact.text().isEmpty()).toList();
   }
 
   private static String seen(JsonNode card) {

@@ -461,7 +461,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       json.put("secondsPerAnswer", secondsPerAnswer());
     }
     String text = json.put("bytes", Files.size(file)).put("sha256", digest(file)).toPrettyString();
-    String html = new CardPage().of(JSON.readTree(text), summary(), warnings());
+    String html = CardPage.of(JSON.readTree(text), summary(), warnings());
     Path page = Path.of(file + ".card.html");
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
     WholeFile.write(page, part -> Files.writeString(part, html));

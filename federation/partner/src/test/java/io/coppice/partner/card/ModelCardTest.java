@@ -86,6 +86,19 @@ class ModelCardTest {
     assertThat(ModelCard.read(file).accuracy()).hasValue(0.75);
   }
 
+  @Test
+  void warningsAndTextsOfTheOperatorCannotAddMarkup() throws IOException {
+    String hostile = "<a href=x>&{{run}}\u202e";
+    ModelCard card = card(1).warn(Diagnostic.warning("bad", "Class %s is rare.", hostile));
+    List.of("run", "network", "assessment", "validation", "privacy", "seal", "verification")
+        .forEach(field -> card.json().put(field, hostile));
+
+    assertThat(card.write(directory.resolve("m.onnx")))
+        .content(UTF_8)
+        .contains("<p class=warning>Warning: Class &lt;a href=x>&amp;{{run}}\\u202e is rare.</p>")
+        .doesNotContain("<a ", "\u202e");
+  }
+
   /** The weights favour the first class threefold. At x = 0.7, its probability is 0.4. */
   private static ModelCard weighted() {
     return card(1, List.of(Math.log(3), 0.0));
