@@ -226,7 +226,7 @@ public final class AggregatorService implements Service {
     streams.start();
   }
 
-  /** Also shows the metrics of Kafka's clients ({@code kafka.*}). */
+  /** Publishes the metrics of Kafka's clients ({@code kafka.*}). */
   void showClients(MeterRegistry meters) {
     clientMetrics = new KafkaStreamsMetrics(streams);
     clientMetrics.bindTo(meters);

@@ -781,7 +781,7 @@ class AggregatorTopologyTest {
         assertRejected(fromA, RejectReason.NOT_A_PARTICIPANT);
       }
     }
-    // The same update as before. Its shards are already there, and are checked again.
+    // Agent a repeats its update. Its shards are already there, and are checked again.
     driver.submit(fromA);
     assertThat(driver.events(RoundClosed.class).getFirst().getContributors())
         .extracting(Contributor::getAgentId)

@@ -285,7 +285,7 @@ class JoiningTest {
     return Signatures.encode(driver.keys(agent).getPublic());
   }
 
-  /** The same key with one more byte. */
+  /** Appends one byte to a key. */
   private static ByteBuffer longer(ByteBuffer key) {
     return ByteBuffer.allocate(key.remaining() + 1).put(key.duplicate()).put((byte) 7).flip();
   }

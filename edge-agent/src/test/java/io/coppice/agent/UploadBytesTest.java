@@ -83,7 +83,7 @@ class UploadBytesTest {
   }
 
   /**
-   * Of a small model biases, which are always sent, and digests are more than they are of a large
+   * Biases, which are always sent, and digests are a larger share of a small model than of a large
    * one.
    */
   @Test

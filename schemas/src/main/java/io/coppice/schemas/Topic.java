@@ -53,7 +53,7 @@ public enum Topic {
     FOREVER(Map.of("cleanup.policy", "delete", "retention.ms", "-1", "retention.bytes", "-1")),
     /** Keeps the last record of each key forever. */
     COMPACTED(Map.of("cleanup.policy", "compact")),
-    /** The same for a changelog. Its timestamps mean nothing to us. */
+    /** Compacts a changelog. Its timestamps mean nothing to us. */
     STATE(Map.of("cleanup.policy", "compact")),
     MONTH(
         Map.of("cleanup.policy", "delete", "retention.ms", String.valueOf(30L * 24 * 3600 * 1000))),

@@ -115,7 +115,7 @@ public final class JavaProcess implements AutoCloseable {
     }
   }
 
-  /** The same program, for tests that read its output as a stream. */
+  /** Returns this program's command, for tests that read its output as a stream. */
   public ProcessBuilder builder() {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());

@@ -99,7 +99,7 @@ public final class RoundCoordinator extends TaskProcessor {
   private interface Handler<T> {
     /**
      * @param writtenAt timestamp of the record
-     * @param at the same, or the definition's timestamp if that came later
+     * @param at the record's timestamp, or the definition's timestamp if that came later
      */
     void handle(RunCoordinator run, T record, long writtenAt, long at)
         throws UnusableRecordException;

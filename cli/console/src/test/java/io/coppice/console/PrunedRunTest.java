@@ -108,7 +108,7 @@ class PrunedRunTest {
     assertThat(CommandRun.output("audit", "verify", "--dir", directory)).contains("is verified");
   }
 
-  /** Of agents and keepers. */
+  /** The bytes that agents and keepers have uploaded in a run. */
   private static long uploadedBytes(EventLog log, RunDefinition run) {
     List<LogReader.Entry> entries = new ArrayList<>();
     try (LogReader reader = new LogReader(log.cluster())) {

@@ -189,7 +189,9 @@ public final class RunVerifier {
      */
     private ByteBuffer aggregatesDigest = ByteBuffer.allocate(0);
 
-    /** The same without importance; null before the first recomputed round. */
+    /**
+     * The digest of the last recomputed round's deltas, without importance; null before the first.
+     */
     private ByteBuffer deltasDigest;
 
     /** Aggregates of the last round whose sum was out of range. */
@@ -436,7 +438,10 @@ public final class RunVerifier {
       }
     }
 
-    /** Also remembers the model: agents may have begun with a checkpoint that has been deleted. */
+    /**
+     * Compares the model, and remembers it: agents may have begun with a checkpoint that has been
+     * deleted.
+     */
     private void compareModel(int round) {
       float[] model = fold.checkpoint();
       checkpointShards += checkpoints.verify(round, fold.maskVersion(), model);

@@ -36,7 +36,7 @@ public final class VerifiedStatistics {
     return read(log, run, last -> Statistics.read(run, SumAlgorithm.totals(run, last)));
   }
 
-  /** The same for a run of noisy histograms. */
+  /** Verifies a run of noisy histograms and returns its result. Fails as {@link #of} does. */
   public static NoisyHistograms.Result histograms(EventLog log, RunDefinition run)
       throws InterruptedException {
     return read(log, run, last -> Histograms.read(run, SumAlgorithm.totals(run, last)));

@@ -13,7 +13,7 @@ public final class PlainText {
     return of(text, "");
   }
 
-  /** The same, but lines and tabs stay. */
+  /** Escapes control characters as {@link #line} does, but keeps line breaks and tabs. */
   public static String lines(String text) {
     return of(text, "\n\t");
   }

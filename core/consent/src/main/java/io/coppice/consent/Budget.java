@@ -191,7 +191,7 @@ public record Budget(Map<Key, Rounds> lines) {
     return muSquared(own) <= before.muSquared(own) * TOLERANCE;
   }
 
-  /** The same budget without the unused rounds of runs that have ended. */
+  /** Returns this budget without the unused rounds of runs that have ended. */
   Budget releasing(Predicate<String> hasEnded) {
     Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
     changed.keySet().removeIf(key -> key.isReserved() && hasEnded.test(key.run));

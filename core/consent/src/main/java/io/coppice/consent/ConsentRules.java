@@ -51,7 +51,9 @@ public final class ConsentRules {
     this.sets = state.sets();
   }
 
-  /** The same arguments always give the same decision. */
+  /**
+   * Decides whether the partner takes a step of a run. The decision depends only on the arguments.
+   */
   public static ConsentDecision decide(RunDefinition run, ConsentState state, RunFacts facts) {
     ConsentRules rules = new ConsentRules(run, state);
     return rules.check(facts).orElseGet(() -> new Join(rules.state));

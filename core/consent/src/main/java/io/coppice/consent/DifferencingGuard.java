@@ -56,7 +56,9 @@ public final class DifferencingGuard {
 
   private final CohortHistory history;
 
-  /** Of the main history, once words have been mapped. */
+  /**
+   * A second guard for the mapped words. Only the main guard has one, once words have been mapped.
+   */
   private Optional<DifferencingGuard> mapped = Optional.empty();
 
   /** Tell rows apart. They stay the same, otherwise a further column would make all rows new. */

@@ -61,12 +61,12 @@ public final class LocalDataSource implements PartnerData {
   /** Stay in use until the newest data have fitted a run; null after that. */
   private AgentData earlier;
 
-  /** Of the files when they were read, and when they were looked at last. */
+  /** The files' stamp when they were last read. */
   private long stampRead;
 
   private long stampSeen;
 
-  /** Of the newest data without mistakes. */
+  /** The files' stamp when they were last read without a mistake. */
   private long stampInUse;
 
   /**

@@ -124,7 +124,7 @@ public record PartnerSets(List<Answer> answers) {
     return !Collections.disjoint(partners, replaced());
   }
 
-  /** Those of these keys that were replaced or withdrawn. They stay known. */
+  /** Returns the given partners whose keys were replaced or withdrawn. Such keys stay known. */
   public Set<Partner> retired(Set<Partner> partners) {
     Set<Partner> retired = new HashSet<>();
     for (Answer answer : answers) {

@@ -29,7 +29,7 @@ public record RunConsent(Map<String, Entry> entries) {
   /** Follows the digest in the key of the answer about the network of a run with noise. */
   private static final String NETWORK = "-network";
 
-  /** So many runs on unchanged data within {@link #BURST_DAYS} need no question. */
+  /** The number of runs on unchanged data within {@link #BURST_DAYS} that need no question. */
   public static final int BURST_RUNS = 2;
 
   public static final int BURST_DAYS = 10;

@@ -68,9 +68,9 @@ public record Terms(
 
   /** Which weights a private run without noise may start from. Crafted ones can expose samples. */
   public enum Weights {
-    /** Those of a seed, of a known pretrained network, or of a verified run of known partners. */
+    /** Weights from a seed, a known pretrained network, or a verified run of known partners. */
     VERIFIED,
-    /** Also those that the operator brings. */
+    /** Verified weights, and any that the operator brings. */
     ANY
   }
 

@@ -109,7 +109,7 @@ final class Clinic {
     return RunPlanner.plan(given, COALITION.with(new Facts.Data(known, known.spec())));
   }
 
-  /** The same with {@code --from}. */
+  /** Defines a run that continues an earlier one, as {@code --from} does. */
   RunDefinition next(String id, RunDefinition earlier, String... settings) {
     EarlierRound from = new EarlierRound(earlier.id(), 0, ByteBuffer.allocate(32));
     Facts.Previous previous =

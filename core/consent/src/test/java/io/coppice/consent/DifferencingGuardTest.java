@@ -266,7 +266,7 @@ class DifferencingGuardTest {
     return best;
   }
 
-  /** Of a linear layer with weights 0 under the cross entropy, as a mean over the samples. */
+  /** The mean gradient of the cross entropy for a linear layer whose weights are 0. */
   private static float[] gradient(Dataset data) {
     float[] image = new float[data.sampleSize()];
     float[] mean = new float[10 * image.length];

@@ -71,7 +71,7 @@ class ValidationAttacksTest {
     assertThat(heldOut(prepare(IntStream.range(0, 1000)))).isNotEqualTo(here);
   }
 
-  /** Of 150 new people, about 15 are held out. The difference of two sums would be their error. */
+  /** About 15 of 150 new people are held out. The difference of two sums would be their error. */
   @Test
   void fewNewPeopleTrainButDoNotValidateYet() throws IOException {
     AgentData first = prepare(IntStream.range(0, 1000));

@@ -39,7 +39,7 @@ public record Bounds(float low, float high) {
     return new Bounds(low - span, high + span);
   }
 
-  /** The same, but at least from {@code -size} to {@code size}. */
+  /** Widens the bounds so that they include {@code -size} and {@code size}. */
   Bounds including(float size) {
     return new Bounds(Math.min(low, -size), Math.max(high, size));
   }

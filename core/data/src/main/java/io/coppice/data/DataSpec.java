@@ -228,18 +228,20 @@ public record DataSpec(
     return JSON.valueToTree(this);
   }
 
-  /** The same for a network that scales its input itself. */
+  /** Returns a copy without scaling, for a network that scales its input itself. */
   public DataSpec unscaled() {
     List<Feature> raw = columns.stream().map(Feature::unscaled).toList();
     return withColumns(raw).scaledBy(new PixelScaling(List.of(), List.of()));
   }
 
-  /** The same with one input for each column of numbers. */
+  /** Returns a copy with one input for each column of numbers. */
   public DataSpec withoutRamps() {
     return withRamps(_ -> Optional.empty());
   }
 
-  /** The same, but scaled numbers without ramps end at three deviations from their mean. */
+  /**
+   * Returns a copy in which scaled numbers without ramps end at three deviations from their mean.
+   */
   public DataSpec bounded() {
     return withRamps(
         n ->
@@ -248,7 +250,10 @@ public record DataSpec(
                 : n.ramps());
   }
 
-  /** The same, but to predict a number, each column with ramps also gets its linear input. */
+  /**
+   * Returns a copy in which each column with ramps also has a linear input, if a number is
+   * predicted.
+   */
   public DataSpec withLinearInputs() {
     return withRamps(n -> n.ramps().map(ramps -> ramps.withLinear(target.isPresent())));
   }
@@ -261,22 +266,21 @@ public record DataSpec(
     return withColumns(changed);
   }
 
-  /** The same with other codes for a missing label. */
+  /** Returns a copy with other codes for a missing label. */
   public DataSpec withLabelGaps(List<String> codes) {
     return edited(copy -> copy.labelGaps = codes);
   }
 
-  /** The same with other columns. */
   public DataSpec withColumns(List<Feature> other) {
     return edited(copy -> copy.columns = other);
   }
 
-  /** The same for images or arrays that are scaled like this. */
+  /** Returns a copy with this scaling for images or arrays. */
   public DataSpec scaledBy(PixelScaling scaling) {
     return edited(copy -> copy.scaling = scaling);
   }
 
-  /** The same with other classes, and the share of each. */
+  /** Returns a copy with other classes, and the share of each. */
   public DataSpec with(List<String> names, List<Double> known) {
     return edited(
         copy -> {
@@ -285,12 +289,12 @@ public record DataSpec(
         });
   }
 
-  /** The same, but with a number to predict instead of classes. */
+  /** Returns a copy that predicts a number instead of classes. */
   public DataSpec predicting(Target number) {
     return with(List.of(), List.of()).edited(copy -> copy.target = Optional.of(number));
   }
 
-  /** The same for images in this format. */
+  /** Returns a copy for images in this format. */
   public DataSpec with(ImageFormat format) {
     return edited(copy -> copy.pictures = Optional.of(format));
   }

@@ -339,7 +339,7 @@ public final class Dataset {
     return with(values, channels(), answers, classes());
   }
 
-  /** The same samples with other values or labels. */
+  /** Returns a copy with other values or labels. */
   private Dataset with(Samples values, int channels, Labels answers, int outputs) {
     Shape changed = new Shape(channels, height(), width(), outputs);
     return new Dataset(changed, values, answers, people, view, notes);
@@ -355,7 +355,7 @@ public final class Dataset {
     return notes;
   }
 
-  /** The same data with further notes. */
+  /** Returns a copy with further notes. */
   public Dataset noting(List<Diagnostic> more) {
     List<Diagnostic> all = Stream.concat(notes.stream(), more.stream()).toList();
     return new Dataset(shape, samples, labels, people, view, all);
@@ -382,8 +382,8 @@ public final class Dataset {
   }
 
   /**
-   * The same fitted samples, for training only. A small table then encodes each row once, because
-   * that takes longer than a pruned network needs to learn from it.
+   * Returns these fitted samples for training only. A small table then encodes each row once,
+   * because that takes longer than a pruned network needs to learn from it.
    */
   public Dataset cached() {
     long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * sampleSize());
@@ -392,7 +392,7 @@ public final class Dataset {
         : with(new Samples.Cached(samples, sampleSize(), new ConcurrentHashMap<>()), labels);
   }
 
-  /** The same samples, but nobody learns from a column. */
+  /** Returns a copy in which no model learns from a column. */
   public Dataset without(String column) {
     return samples
         .without(column)
@@ -431,8 +431,8 @@ public final class Dataset {
   }
 
   /**
-   * The same fitted samples. Those whose index passes a test are {@linkplain #isWithheld withheld},
-   * and lose their label.
+   * Returns a copy of these fitted samples in which the chosen indexes are {@linkplain #isWithheld
+   * withheld}, and lose their label.
    */
   public Dataset withholding(IntPredicate isChosen) {
     int[] positions = IntStream.range(0, size()).filter(isChosen).map(this::position).toArray();
@@ -440,7 +440,7 @@ public final class Dataset {
   }
 
   /**
-   * The same samples without classes.
+   * Returns a copy whose classes are unknown.
    *
    * @param problem why the classes are unknown
    */
@@ -454,7 +454,7 @@ public final class Dataset {
   }
 
   /**
-   * The same samples, to predict a number.
+   * Returns a copy whose labels are numbers to predict.
    *
    * @throws DataFormatException if a label is not a number
    */
@@ -463,7 +463,7 @@ public final class Dataset {
   }
 
   /**
-   * The same samples, with a weight for each class in training.
+   * Returns a copy with a weight for each class in training.
    *
    * @param weights by class number
    */
@@ -507,9 +507,9 @@ public final class Dataset {
   }
 
   /**
-   * The same for a private run, whose operator may craft the definition. The run's label does not
-   * change who the people are. Unknown classes have the usual limit or none, because a refusal at
-   * any other limit would tell their share.
+   * Preprocesses the data for a private run, whose operator may craft the definition. The run's
+   * label does not change who the people are. Unknown classes have the default limit or none,
+   * because a refusal at any other limit would tell their share.
    *
    * @throws DataFormatException as {@link #preprocess(DataSpec)}, or if the run reads a column that
    *     names people
@@ -530,8 +530,8 @@ public final class Dataset {
   }
 
   /**
-   * The same for differential privacy, where no record may cause a failure or change another
-   * record. All samples stay, also those that are not {@linkplain #isKnown known}.
+   * Preprocesses the data for differential privacy, where no record may cause a failure or change
+   * another record. All samples stay, also those that are not {@linkplain #isKnown known}.
    *
    * @throws DataFormatException if a column is missing or names people, or a row is in samples of
    *     several records
@@ -595,7 +595,7 @@ public final class Dataset {
     return all.with(all.samples, all.labels.without(samples.hasLabelGap(spec)));
   }
 
-  /** The same samples with the label of a run, or of the training data. */
+  /** Returns these samples with the label of a run, or of the training data. */
   public Dataset labelledBy(Optional<String> label, Optional<Target> target) {
     return samples.labelledBy(label, target.isPresent()).map(this::relabelled).orElse(this);
   }

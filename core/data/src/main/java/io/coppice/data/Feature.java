@@ -33,7 +33,7 @@ public sealed interface Feature {
   /** Whether it rests on a statement about the column, and not on its figures. */
   boolean declared();
 
-  /** The same column with its numbers as they are. */
+  /** Returns this column without scaling of its numbers. */
   default Feature unscaled() {
     return this;
   }
@@ -131,7 +131,7 @@ public sealed interface Feature {
           declared);
     }
 
-    /** The same column with other ramps, or as one input. */
+    /** Returns a copy with other ramps; without any, the column is one input. */
     public Number with(Optional<PiecewiseLinearEncoding> other) {
       return new Number(name, mean, deviation, fill, other, gaps, declared);
     }
@@ -152,7 +152,7 @@ public sealed interface Feature {
           true);
     }
 
-    /** The same column with other codes for missing values. */
+    /** Returns a copy with other codes for missing values. */
     public Number withGaps(List<Double> codes) {
       return new Number(name, mean, deviation, fill, ramps, codes, declared);
     }

@@ -151,12 +151,12 @@ public record Labels(
     return isLabelled(sample) && (target.isPresent() || number(sample) != NONE);
   }
 
-  /** The same labels; none at all if the classes are unknown. */
+  /** Returns these labels, or none at all if the classes are unknown. */
   Labels orNone() {
     return problem.isEmpty() ? this : inOrder(ids, List.of());
   }
 
-  /** The same labels, except that these samples are withheld, and so have none. */
+  /** Returns a copy in which these samples are withheld, and so have no label. */
   Labels withholding(int[] samples) {
     int[] kept = ids.clone();
     BitSet marked = new BitSet();
@@ -167,7 +167,7 @@ public record Labels(
     return new Labels(kept, classes, wanted, weights, target, problem, marked);
   }
 
-  /** The same labels, except that some samples have none. */
+  /** Returns a copy in which the samples that pass the test have no label. */
   Labels without(IntPredicate isMissing) {
     int[] kept =
         IntStream.range(0, ids.length).map(i -> isMissing.test(i) ? NONE : ids[i]).toArray();
@@ -193,7 +193,7 @@ public record Labels(
     return WHOLE.matcher(name).matches();
   }
 
-  /** The same labels with the numbers of a run, which may lack some of these classes. */
+  /** Numbers the classes as a run does, which may lack some of them. */
   Labels numberedAs(List<String> names) {
     check();
     Vocabulary known = new Vocabulary(names);
@@ -202,7 +202,7 @@ public record Labels(
   }
 
   /**
-   * The same labels with weights.
+   * Returns a copy with class weights.
    *
    * @param byNumber the weight of each class of the run
    */
@@ -230,7 +230,7 @@ public record Labels(
     return new Labels(ids, classes, scaled, ones(scaled.length), Optional.of(scale), "");
   }
 
-  /** The same scaled numbers, within limits. */
+  /** Returns a copy whose scaled numbers are clamped to the bounds. */
   Labels clamped(Bounds bounds) {
     return new Labels(
         ids,
@@ -258,7 +258,7 @@ public record Labels(
     return different > MAX_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
   }
 
-  /** The same labels as numbers to predict, if they are too many for classes. */
+  /** Turns the labels into numbers to predict, if they are too many for classes. */
   public Labels orNumbers() {
     boolean haveFractions =
         classes.size() > MAX_FEW_CLASSES && !names().stream().allMatch(Labels::isWhole);

@@ -64,7 +64,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
         && words.contains(text.toLowerCase(Locale.ROOT));
   }
 
-  /** The same for a word of a category. */
+  /** Whether a word of a category stands for a missing value. */
   public boolean contain(String word) {
     return contain(word, Notation.POINT.number(word));
   }

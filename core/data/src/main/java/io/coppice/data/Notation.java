@@ -66,7 +66,7 @@ public enum Notation {
     return new BigDecimal(number.toString()).stripTrailingZeros().toPlainString();
   }
 
-  /** The same with at most so many significant digits. */
+  /** Rounds a finite number to significant digits, and writes it without an exponent. */
   public static String plain(double number, int digits) {
     return plain(Moments.rounded(number, digits));
   }
@@ -76,7 +76,7 @@ public enum Notation {
     return (float) exact(text);
   }
 
-  /** The same with all digits, as times need them. */
+  /** The number in a cell in double precision, which times need; NaN if it is none. */
   public double exact(String text) {
     double simple = simple(text);
     return Double.isNaN(simple) ? general(text) : simple;

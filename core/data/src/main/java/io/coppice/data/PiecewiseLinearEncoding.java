@@ -76,7 +76,7 @@ public record PiecewiseLinearEncoding(
     this(knots, means, deviation, marksMissing, false);
   }
 
-  /** The same ramps with or without a linear input. */
+  /** Returns a copy with or without a linear input. */
   public PiecewiseLinearEncoding withLinear(boolean wanted) {
     return new PiecewiseLinearEncoding(knots, means, deviation, marksMissing, wanted);
   }

@@ -92,9 +92,10 @@ public final class RareValueSuppression {
   }
 
   /**
-   * The same rules for held-out samples. Five of them share each class, and reach each extreme
-   * target. Their inputs become values that five people share in training: among a hundred rows
-   * most values are rare, and hiding those made the error of a good model several times too high.
+   * Applies the rules of {@link #protect} to held-out samples. Five of them share each class, and
+   * reach each extreme target. Their inputs become values that five people share in training: among
+   * a hundred rows most values are rare, and hiding those made the error of a good model several
+   * times too high.
    *
    * @param training other rows of the same fitted data, from {@link #protect}
    */

@@ -42,14 +42,14 @@ public class SampleGroups {
 
   private Optional<Clips> clips = Optional.empty();
 
-  /** Of each sample, the photo or track that it was cut from. Empty if none was. */
+  /** For each sample, the photo or track that it was cut from. Empty if no sample is a crop. */
   private List<OptionalLong> origins = List.of();
 
   private final int size;
   private final IntToLongFunction content;
   protected final Notes notes = new Notes();
 
-  /** Of each sample, the first one of its group. Null until somebody divides the samples. */
+  /** For each sample, the first sample of its group. Null until somebody divides the samples. */
   private int[] groups;
 
   /**
@@ -117,7 +117,10 @@ public class SampleGroups {
     return Optional.empty();
   }
 
-  /** The same column, if the owner has declared that its names last. A guess never counts. */
+  /**
+   * The column that names people, if the owner has declared that its names last. A guess never
+   * counts.
+   */
   public Optional<String> identifier() {
     return Optional.empty();
   }

@@ -25,7 +25,7 @@ public interface Samples {
   }
 
   /**
-   * The same samples as a network takes them. Only the number of their classes is ignored.
+   * Fits the samples to a network's input shape. The number of classes is ignored.
    *
    * @return empty if that is not possible
    */
@@ -53,7 +53,9 @@ public interface Samples {
     return new BitSet();
   }
 
-  /** The same samples, but nobody learns from a column; empty if they have no columns. */
+  /**
+   * Returns a copy in which no model learns from a column; empty if the samples have no columns.
+   */
   default Optional<Samples> without(String column) {
     return Optional.empty();
   }
@@ -144,10 +146,10 @@ public interface Samples {
   }
 
   /**
-   * The same values, but each word and number of a table belongs to at least five people, or to
+   * Returns a copy in which each word and number of a table belongs to at least five people, or to
    * nobody.
    *
-   * @param samples those that count
+   * @param samples the indexes of the samples that count
    * @param persons of each of these samples
    */
   default Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {

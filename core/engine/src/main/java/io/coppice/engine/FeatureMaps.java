@@ -68,7 +68,7 @@ record FeatureMaps(
         shape, samples, paddedBatch(samples), margin, rowPitch, plane, new float[size]);
   }
 
-  /** The same values as one vector of features. */
+  /** Views the values as one vector of features, without copying them. */
   FeatureMaps flattened() {
     if (!isTight()) {
       throw new IllegalStateException("Only tight feature maps are already a vector.");
@@ -77,7 +77,7 @@ record FeatureMaps(
         new Shape(shape.size(), 1, 1), samples, batch, Margin.NONE, batch, batch, values);
   }
 
-  /** The same values in the shape of other maps: unchanged, or flattened. */
+  /** Views the values in the shape of other maps: unchanged, or flattened. */
   FeatureMaps shapedAs(FeatureMaps other) {
     return shape.equals(other.shape) ? this : flattened();
   }
@@ -127,7 +127,10 @@ record FeatureMaps(
     importSamples(source, shape.size());
   }
 
-  /** The same, with a given number of floats from a sample to the next. */
+  /**
+   * Reads {@code [sample][channel][row][column]}, with {@code pitch} floats from one sample to the
+   * next.
+   */
   void importSamples(float[] source, int pitch) {
     if (isTight()) { // as for tables, where the loops below would take longer than the layers
       for (int n = 0; n < samples; n++) {
@@ -155,7 +158,10 @@ record FeatureMaps(
     exportSamples(target, shape.size());
   }
 
-  /** The same, with a given number of floats from a sample to the next. */
+  /**
+   * Writes {@code [sample][channel][row][column]}, with {@code pitch} floats from one sample to the
+   * next.
+   */
   void exportSamples(float[] target, int pitch) {
     if (isTight()) {
       for (int n = 0; n < samples; n++) {

@@ -23,8 +23,8 @@ record Form(boolean tight, Margin margin, int rowPitch) {
   }
 
   /**
-   * The same, with rows as far apart as those of other maps. A convolution can then take several at
-   * once.
+   * Returns this form with rows as far apart as those of other maps, so that a convolution can take
+   * several at once.
    */
   Form inStepWith(FeatureMaps maps) {
     return tight ? this : new Form(false, margin, maps.rowPitch());

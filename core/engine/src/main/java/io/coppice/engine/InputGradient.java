@@ -27,7 +27,7 @@ final class InputGradient {
   private final int rowPitch;
   private final int samplePitch;
 
-  /** Of a row of output pixels: the weights and gradients of those that are not zero. */
+  /** For the non-zero gradients of a row of output pixels, where their weights start. */
   private final int[] starts;
 
   private final float[] gradients;

@@ -29,7 +29,9 @@ final class LinearGradients {
 
   private final int batch;
 
-  /** Of every step: inputs {@code [columns][batch]} and output gradients {@code [rows][batch]}. */
+  /**
+   * For every step, the inputs {@code [columns][batch]} and output gradients {@code [rows][batch]}.
+   */
   private final List<float[]> inputs = new ArrayList<>();
 
   private final List<float[]> outGradients = new ArrayList<>();
@@ -69,7 +71,7 @@ final class LinearGradients {
       return;
     }
     int all = inputs.size() * samples;
-    // Of every output: the samples with a gradient, as their places in the block, and the
+    // For every output: the samples with a gradient, as their places in the block, and the
     // gradients.
     int[] ends = new int[rows];
     int[] places = new int[Math.multiplyExact(rows, all)];

@@ -22,10 +22,10 @@ final class SampleNormLayer extends NormLayer {
 
   private final double[] inverseDeviation;
 
-  /** Of every group and sample: the mean of the gradients of its normalised values, */
+  /** For every group and sample, the mean of the gradients of its normalised values. */
   private final double[] meanGradient;
 
-  /** and the mean of their products with these values. */
+  /** For every group and sample, the mean of its normalised values times their gradients. */
   private final double[] meanProduct;
 
   /**

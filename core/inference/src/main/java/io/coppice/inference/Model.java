@@ -252,7 +252,7 @@ public final class Model implements AutoCloseable {
   }
 
   /**
-   * The same for a sample of a data set.
+   * Predicts a sample of a data set, with the checks for covered, dark and unknown photos.
    *
    * @param plain what its batch has computed, without the features that tell an unknown photo
    */

@@ -91,7 +91,7 @@ public record PhotoChecks(OptionalDouble brightness, Optional<NoveltyDetector> k
    * Figures of a picture, from 0 to 1.
    *
    * @param range between the lowest and the highest value of a colour
-   * @param blockRange the same for the means of blocks
+   * @param blockRange between the lowest and the highest mean of a block
    */
   record Pixels(double mean, double range, double blockRange) {
 

@@ -71,7 +71,7 @@ public record Prediction(
         model.classes().get(predicted), probabilities, null, new WarningTexts(warnings));
   }
 
-  /** The same with a further warning, unless there is no answer. */
+  /** Returns a copy with a further warning, unless there is no answer. */
   Prediction warning(Diagnostic added) {
     List<String> all =
         new WarningTexts(Stream.concat(diagnostics().stream(), Stream.of(added)).toList());

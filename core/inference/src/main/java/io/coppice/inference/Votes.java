@@ -14,7 +14,7 @@ final class Votes {
   /** A new class must lead by this factor, so that a close race does not flicker. */
   private static final double LEAD = 1.1;
 
-  /** So many votes for the leading class make it steady. One on a cut-off object counts half. */
+  /** The votes that make the leading class steady. A vote on a cut-off object counts half. */
   private static final int STEADY = 4;
 
   /** The weight of a vote while the object is at the edge of the picture, and may be cut off. */

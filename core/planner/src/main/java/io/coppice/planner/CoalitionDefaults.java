@@ -22,7 +22,10 @@ import java.util.Optional;
 /** Settings of a run that follow from the partners of a coalition. */
 final class CoalitionDefaults {
 
-  /** Of a large coalition. Each further one adds noise, and halts the run while it is away. */
+  /**
+   * The keepers of a large coalition. Each further one adds noise, and halts the run while it is
+   * away.
+   */
   static final int USUAL_KEEPERS = 3;
 
   /** 64 kbit/s. */

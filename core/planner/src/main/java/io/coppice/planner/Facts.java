@@ -44,7 +44,7 @@ public record Facts(
    *
    * @param people in the data of all partners, roughly
    * @param command the words after {@code coppice}, so that a refusal can show them with a change
-   * @param withoutNoise the same for a run without noise, which cannot continue one with noise
+   * @param withoutNoise the command for a run without noise, which cannot continue one with noise
    */
   public record Request(
       Optional<Integer> people, List<String> command, List<String> withoutNoise) {}

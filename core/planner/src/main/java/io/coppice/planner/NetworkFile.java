@@ -59,7 +59,9 @@ final class NetworkFile {
     return layers(given).filter(stack -> stack.scalesInput() || scalesPixels(stack)).isPresent();
   }
 
-  /** The same factor for all channels is read as an activation. */
+  /**
+   * Whether the first layer scales pixels. One factor for all channels is read as an activation.
+   */
   private static boolean scalesPixels(LayerStack stack) {
     return stack.input().height() > 1 && stack.layers().getFirst() instanceof LayerSpec.Activation;
   }

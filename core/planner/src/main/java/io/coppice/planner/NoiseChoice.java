@@ -32,7 +32,7 @@ import java.util.stream.Stream;
  * @param partners the terms of those who have told theirs, by name
  * @param keepers how many add noise
  * @param command what the operator has typed after {@code coppice}, for the ways on
- * @param withoutNoise the same for a run without noise, which cannot continue one with noise
+ * @param withoutNoise the command for a run without noise, which cannot continue one with noise
  */
 public record NoiseChoice(
     Map<String, NoiseTerms> partners,
@@ -199,7 +199,7 @@ public record NoiseChoice(
         .collect(Collectors.joining(" ", Shell.coppice() + " ", ""));
   }
 
-  /** The same terms after a run that every partner has paid, such as statistics. */
+  /** Returns the partners' terms after a run that all of them have paid, such as statistics. */
   private NoiseChoice after(double muSquared) {
     Map<String, NoiseTerms> later = new TreeMap<>(partners);
     later.replaceAll(

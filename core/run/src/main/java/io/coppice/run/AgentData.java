@@ -59,14 +59,14 @@ public record AgentData(
     return new AgentData(train, Optional.empty(), Optional.empty());
   }
 
-  /** The same data, with a further choice of what a private run may use. */
+  /** Returns a copy with a further choice of what a private run may use. */
   public AgentData choosing(UnaryOperator<Dataset> further) {
     return new AgentData(
         train, holdOut, initialPruning, fitted -> further.apply(privately.apply(fitted)), split);
   }
 
   /**
-   * The same data with a run's classes, features and scaling.
+   * Converts the data to a run's classes, features and scaling.
    *
    * @throws DataFormatException if they do not fit the run
    */

@@ -10,6 +10,6 @@ public interface Device {
   /** Computes on one processor. */
   <V> V compute(Supplier<V> work) throws InterruptedException;
 
-  /** The same with a borrowed trainer for a run's network. */
+  /** Computes on one processor, with a borrowed trainer for the run's network. */
   <V> V train(RunDefinition run, Function<LocalTrainer, V> work) throws InterruptedException;
 }

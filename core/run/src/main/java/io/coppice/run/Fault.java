@@ -21,7 +21,7 @@ public record Fault(RejectReason reason, String field, String detail) {
     return new Fault(reason, String.format(Locale.ROOT, detail, arguments));
   }
 
-  /** The same as the result of a check. */
+  /** Like {@link #of}, for checks that return an optional fault. */
   public static Optional<Fault> fault(RejectReason reason, String detail, Object... arguments) {
     return Optional.of(of(reason, detail, arguments));
   }

@@ -240,7 +240,7 @@ public record RunDefinition(
     return hasExactSums(definition);
   }
 
-  /** The same for a definition that may be incomplete. */
+  /** Like {@link #hasExactSums()}, for a definition that may be incomplete. */
   public static boolean hasExactSums(TrainingRun run) {
     return run.getEncoding().getAggregate() == TensorEncoding.INT64;
   }
@@ -306,7 +306,7 @@ public record RunDefinition(
     return isSteered(definition);
   }
 
-  /** The same for a definition that may be incomplete. */
+  /** Like {@link #isSteered()}, for a definition that may be incomplete. */
   public static boolean isSteered(TrainingRun run) {
     return TABLE_ALGORITHM.equals(run.getAlgorithm());
   }
@@ -443,7 +443,7 @@ public record RunDefinition(
   }
 
   /**
-   * The same for an agent's training data, which a private run must not be able to question.
+   * Preprocesses an agent's training data, which a private run must not be able to question.
    *
    * @throws DataFormatException if the data does not fit
    */

@@ -112,7 +112,10 @@ public final class ClusterOptions extends BrokerOptions {
     return createTopics(new TopicCatalogue(config().topicPrefix()), wanted);
   }
 
-  /** The same for a catalogue. Without a replication, that of the client properties counts. */
+  /**
+   * Creates a catalogue's missing topics, and checks the others. Without a replication, that of the
+   * client properties counts.
+   */
   public Sizing createTopics(TopicCatalogue catalogue, Sizing wanted) throws InterruptedException {
     return ask(admin -> catalogue.ensure(admin, wanted.orReplicated(config().replication())));
   }

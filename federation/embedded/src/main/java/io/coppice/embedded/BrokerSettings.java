@@ -46,7 +46,7 @@ final class BrokerSettings {
         .forEach((key, value) -> settings.put(key, settings.get(key) + ",NETWORK" + value));
   }
 
-  /** The same node as controller only. It fences the broker at once. */
+  /** Settings that start the node as a controller only. It fences the broker at once. */
   static Properties controllerAlone(Path directory, LoopbackPorts.Pair ports) {
     Properties settings = new Properties();
     String controller = LoopbackPorts.HOST + ":" + ports.controller();

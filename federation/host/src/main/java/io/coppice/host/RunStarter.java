@@ -349,7 +349,7 @@ public final class RunStarter {
     return data;
   }
 
-  /** Also checks that any test data fit the schema. */
+  /** Reads a schema, and checks that any test data fit it. */
   private Facts.Data read(SchemaFile schema, List<Diagnostic> notes) {
     DataSpec spec = schema.spec();
 

@@ -86,7 +86,7 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
     return statistics(findOrDefine(training, wanted, lost));
   }
 
-  /** The same with noise. */
+  /** Like {@link #before}, but returns noisy histograms for a run with differential privacy. */
   NoisyHistograms.Result histogramsBefore(
       String training, TrainingRun.Builder wanted, Set<String> lost) throws InterruptedException {
     RunDefinition run = findOrDefine(training, wanted, lost);

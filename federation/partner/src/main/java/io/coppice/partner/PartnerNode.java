@@ -643,7 +643,7 @@ public final class PartnerNode implements AutoCloseable {
     };
   }
 
-  /** Also those that have no keeper of this partner, or wait for an answer. */
+  /** The unfinished runs, including those that have no keeper of this partner, or wait for an answer. */
   private Set<String> openRuns() {
     var phases = agent.phases();
     phases.values().removeIf(EdgeAgent.Phase.FINISHED::equals);

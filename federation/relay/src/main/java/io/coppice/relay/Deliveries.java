@@ -25,10 +25,10 @@ import java.util.stream.Stream;
  */
 record Deliveries(Reads reads, Partner partner, Request request) {
 
-  /** Of an answer with values while memory is short. The client asks for the rest. */
+  /** The size of an answer with values while memory is short. The client asks for the rest. */
   private static final int CROWDED_BYTES = 32 << 10;
 
-  /** The same for an index, whose entries have about 1 kB at most. */
+  /** The length of an index while memory is short. An entry has about 1 kB at most. */
   private static final int CROWDED_ENTRIES = 50;
 
   /** How often one response may read from the log. */

@@ -79,7 +79,10 @@ public final class RelayServer implements Service {
 
   private static final Logger LOG = LoggerFactory.getLogger(RelayServer.class);
 
-  /** Of a partner. A request stays open for a while after its connection is closed. */
+  /**
+   * The most open requests of one partner. A request stays open for a while after its connection is
+   * closed.
+   */
   private static final int MAX_REQUESTS = 2 * ClientThrottle.MAX_CONNECTIONS;
 
   /** Between two failures in the log. Anybody may find a request that fails. */

@@ -26,7 +26,7 @@ final class Uploads implements AutoCloseable {
 
   private static final Duration LONGEST_SILENCE = Duration.ofHours(1);
 
-  /** The same while the partner needs the place for another upload. */
+  /** How long an upload may be silent while its partner needs the place for another one. */
   private static final Duration CROWDED_SILENCE = Duration.ofMinutes(5);
 
   /** Whose transaction it is, and the id that the partner has given it. */

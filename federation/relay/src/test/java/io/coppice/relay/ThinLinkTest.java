@@ -79,7 +79,7 @@ class ThinLinkTest {
   private static Coalition coalition;
   private static volatile RelayServer relay;
 
-  /** Of the partner, and of its run. */
+  /** The name of the partner, and of its run. */
   private final String name = "thin-" + NAMES.incrementAndGet();
 
   private final Random random = new Random(1);

@@ -60,7 +60,7 @@ final class RegionAnswer {
     }
   }
 
-  /** Of the smoothed class; null without one. */
+  /** The probability of the smoothed class; null without one. */
   Double probability() {
     return probability;
   }

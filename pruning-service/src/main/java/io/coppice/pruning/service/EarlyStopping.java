@@ -21,7 +21,10 @@ final class EarlyStopping {
   /** Smaller gains are no progress. They may add up, though. */
   private static final double MIN_GAIN = 0.001;
 
-  /** The same as a share of the loss, which shows progress where a score only jumps. */
+  /**
+   * The share by which the loss must fall to count. The loss shows progress where a score only
+   * jumps.
+   */
   private static final double MIN_FALL = 0.005;
 
   /** A model is cut when its density has fallen to this share. */

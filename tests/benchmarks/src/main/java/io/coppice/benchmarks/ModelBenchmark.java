@@ -44,7 +44,9 @@ public class ModelBenchmark {
 
   private static final int BATCH = 20;
 
-  /** Of a round. Every step has its share of loading the model and collecting the delta. */
+  /**
+   * The steps of a round. Every step has its share of loading the model and collecting the delta.
+   */
   private static final int STEPS = 5;
 
   @Param({"conv2", "lenet5", "vgg11"})

@@ -136,7 +136,7 @@ class BundleTest {
     avroReadsItWithoutUs(manifest);
   }
 
-  /** Also waits for the rejection. */
+  /** Writes an undecodable record, and waits for its rejection. */
   private static void writeWhatCannotBeDecoded(RunDefinition run) throws Exception {
     try (var producer =
         new KafkaProducer<>(

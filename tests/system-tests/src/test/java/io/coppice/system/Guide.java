@@ -28,7 +28,7 @@ final class Guide implements AutoCloseable {
     return commands.remove();
   }
 
-  /** The same, with a value in place of an example. */
+  /** The next command, with a value in place of the page's example. */
   String next(String example, String value) {
     return next(example).replace(example, value);
   }

@@ -58,7 +58,7 @@ final class Machine implements AutoCloseable {
     return start(arguments).succeed();
   }
 
-  /** The same for a line of shell. */
+  /** Runs a line of shell to its end, and returns what it prints. */
   String shell(String line) {
     return type(line).succeed();
   }

@@ -432,7 +432,7 @@ class PrivacyAttacksTest {
 
   /** What a field of an agent's records reveals in a private run. */
   private enum Field {
-    /** The same for all agents of a round. */
+    /** Equal for all agents of a round. */
     SAME,
     /** The agent's identity, and facts that the log shows anyway. */
     PUBLIC,

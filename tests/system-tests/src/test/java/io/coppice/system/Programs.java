@@ -18,7 +18,7 @@ final class Programs {
     return program("coppice-" + CALLS.incrementAndGet(), directory, arguments).heap(1024);
   }
 
-  /** The same with a given name. */
+  /** A call of the command under a given name. It is not started yet. */
   static JavaProcess program(String name, Path directory, List<String> arguments) {
     return new JavaProcess(name, Coppice.class, directory).arguments(arguments);
   }

@@ -267,7 +267,7 @@ class TamperTest {
         e -> contributors(e).add(1, new Contributor("agent-01", 10L, ByteBuffer.allocate(32)));
     Consumer<LedgerEntry> omission = e -> contributors(e).remove(1);
     Consumer<LedgerEntry> lighter = e -> contributors(e).get(1).setWeight(9L);
-    // The same submission twice, the second time under the name of a participant.
+    // One submission counts twice, the second time under the name of a participant.
     Consumer<LedgerEntry> repetition =
         e -> {
           Contributor other = contributors(e).get(1);

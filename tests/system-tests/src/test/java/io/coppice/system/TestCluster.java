@@ -207,7 +207,7 @@ abstract class TestCluster implements AutoCloseable {
     return verification;
   }
 
-  /** The same for a log with forged records, which an audit would report. */
+  /** Like {@link #finish}, but without the audit, which would report forged records. */
   RunLog finishAmidMutants(RunDefinition run) throws InterruptedException {
     RunLog log = await(run, "the run is complete", RunLog::isComplete);
     awaitAgents(run);

@@ -368,7 +368,7 @@ class TwelveMonthsTest extends CoalitionStory {
         .isZero();
   }
 
-  /** Of a run's newest mask. */
+  /** The active parameters of a run's newest mask. */
   private int activeParameters(String run) {
     String status = command("run status", run);
     Matcher active = Pattern.compile("([0-9,]+) of [0-9,]+ parameters active").matcher(status);

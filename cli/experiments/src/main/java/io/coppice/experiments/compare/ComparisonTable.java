@@ -135,7 +135,7 @@ final class ComparisonTable {
         duration(at.estimatedSeconds));
   }
 
-  /** The same figures as CSV (docs/compare.md). */
+  /** Returns the comparison's figures as CSV (docs/compare.md). */
   String csv() {
     StringBuilder csv =
         new StringBuilder(

@@ -115,7 +115,7 @@ public final class LocalData {
     anticipateStatistics();
   }
 
-  /** The same data for the same settings without noise. No file is read again. */
+  /** Returns these data for a run without noise. No file is read again. */
   public LocalData withoutNoise(Purpose purpose) {
     LocalData plain = new LocalData(options, given.withoutNoise(), purpose, () -> parts);
     plain.anticipateStatistics();
@@ -465,7 +465,7 @@ public final class LocalData {
     }
   }
 
-  /** Otherwise agents would refuse, and the run would wait for them. */
+  /** Checks that agents have enough people. Otherwise they would refuse, and the run would wait. */
   private void checkPeople(RunDefinition run, List<AgentData> agents) {
     int fewest =
         agents.stream()

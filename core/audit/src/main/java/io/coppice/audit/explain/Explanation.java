@@ -127,7 +127,7 @@ public record Explanation(
    * @param decrease fraction of each layer's active weights that was offered for removal
    * @param objectiveBefore importance per second of a round under the mask in force; 0 if the
    *     policy has no such objective
-   * @param objectiveAfter the same under the new mask
+   * @param objectiveAfter importance per second under the new mask
    * @param figures further figures of the policy (docs/policies.md)
    * @param costModel the cost model behind the decision
    * @param secondsBefore what it estimates for a round under the mask in force

@@ -181,7 +181,10 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
     }
   }
 
-  /** That of JPEG makes it up, too, but says so in a warning. Others are harmless. */
+  /**
+   * Whether a decoder's warning means damage. JPEG's makes up the rest of a cut file, and only
+   * warns.
+   */
   private static boolean isDamage(String warning) {
     return warning.matches("(?i).*(truncated|premature|corrupt).*")
         && !warning.contains("extraneous bytes");

@@ -66,7 +66,7 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
   }
 
   /**
-   * The same for a region of a frame.
+   * Turns a region of a frame into the network's input.
    *
    * @throws DataFormatException if the region is not inside the frame
    */

@@ -194,7 +194,7 @@ public final class Images implements Samples {
         .noting(isDeep ? aboutRange(pixels.high()) : List.of());
   }
 
-  /** The same for images that name no people. */
+  /** Decodes images that name no people. Leaves out broken ones. */
   public static Dataset read(List<Sample> samples) {
     return read(samples, (rows, content) -> new SampleGroups(rows.length, content));
   }
@@ -232,7 +232,7 @@ public final class Images implements Samples {
     return data.samples() instanceof Images images ? images.samples : List.of();
   }
 
-  /** Of each image file, its width divided by its height. */
+  /** The width of each image file, divided by its height. */
   public static DoubleStream proportions(Dataset data) {
     return files(data).parallelStream()
         .flatMap(Images::size)

@@ -73,7 +73,10 @@ public final class Photo {
     return box;
   }
 
-  /** Of the file's bytes. So it stays when the file is renamed, or its boxes are corrected. */
+  /**
+   * Returns a hash of the file's content. Renaming the file or correcting its boxes does not change
+   * it.
+   */
   public long hash() {
     return hash;
   }

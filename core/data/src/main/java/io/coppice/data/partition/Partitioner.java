@@ -38,12 +38,14 @@ public interface Partitioner {
     return Map.of();
   }
 
-  /** The same, but a site with fewer people than this joins the next larger one. */
+  /**
+   * Returns a partitioner in which a site with fewer people than this joins the next larger one.
+   */
   default Partitioner joiningSites(Dataset data, int people) {
     return this;
   }
 
-  /** The same, but shares of random size have at least so many samples. */
+  /** Returns a partitioner whose shares of random size have at least this many samples. */
   default Partitioner withAtLeast(int samples) {
     return this;
   }

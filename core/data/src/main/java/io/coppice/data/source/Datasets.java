@@ -189,7 +189,7 @@ public final class Datasets {
   }
 
   /**
-   * The same for data of several sites, which may cover different periods.
+   * Reads training and test data of several sites, which may cover different periods.
    *
    * @param sites as {@code Partitioner.sites}; each gives its own latest samples for tests
    */
@@ -199,7 +199,10 @@ public final class Datasets {
         path, () -> parts(path, Formats.at(path, folder -> TableOptions.in(folder, label)), sites));
   }
 
-  /** The same if the training data are in memory already. Decoding photos again takes minutes. */
+  /**
+   * Like {@link #parts(Path, Optional)}, but reuses training data that are in memory, because
+   * decoding photos again takes minutes.
+   */
   public static Parts partsWith(Dataset train, Path path, Optional<String> label) {
     return reading(
         path,

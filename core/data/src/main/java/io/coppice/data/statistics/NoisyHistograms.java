@@ -47,7 +47,7 @@ public final class NoisyHistograms {
   /** Marks a missing number, because inputs are never NaN. */
   private static final float MISSING = Float.MAX_VALUE;
 
-  /** Of a number to predict, in the operator's deviations from the operator's mean. */
+  /** The knots for a number to predict, in the operator's deviations from the operator's mean. */
   private static final List<Double> TARGET_KNOTS =
       IntStream.rangeClosed(-4, 4).mapToObj(k -> k / 2.0).toList();
 
@@ -59,7 +59,7 @@ public final class NoisyHistograms {
 
   private final DataSpec asked;
 
-  /** The same with one input for each column of numbers: its value. */
+  /** Like {@link #asked}, but each column of numbers is one input: its unscaled value. */
   private final DataSpec raw;
 
   private final List<Cells> columns = new ArrayList<>();

@@ -39,7 +39,7 @@ final class WordSketch {
   /** Fills up the last piece. UTF-8 never has this byte. */
   private static final byte END = -1;
 
-  /** Of one agent. The sum can be read up to about 180 different ones. */
+  /** The most pieces that one agent adds. The sum can be read up to about 180 different ones. */
   static final int MAX_PIECES = 130;
 
   /** The number of pieces that all agents together may add to a shared sketch. */

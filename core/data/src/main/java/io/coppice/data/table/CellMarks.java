@@ -115,7 +115,7 @@ final class CellMarks {
     return measured != null && measured.cells >= NUMBERS * cells ? unit : "";
   }
 
-  /** The same column without its unit. */
+  /** Returns the marks of this column without its unit. */
   CellMarks withoutUnit() {
     return unit().isEmpty() ? this : measured;
   }

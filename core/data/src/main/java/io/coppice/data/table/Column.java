@@ -186,7 +186,7 @@ final class Column {
     name = mapped;
   }
 
-  /** The same column before its words were mapped. */
+  /** Returns this column as it was before its words were mapped. */
   Column original() {
     return original;
   }

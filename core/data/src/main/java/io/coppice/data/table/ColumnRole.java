@@ -70,7 +70,7 @@ enum ColumnRole {
       "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r"
           + "|material|soil|species|breed|variety)";
 
-  /** These describe a row, so many different values do not make them names. */
+  /** Titles that describe a row, so that many different values do not make them names. */
   private static final String DESCRIPTION =
       "(.* )?(medications?|medicines?|meds?|drugs?|medikament|treatment|therapy|procedure|surgery"
           + "|diagnos[ei]s|disease|condition|symptoms?|allerg(y|ies)|complaint|reason|product"

@@ -65,7 +65,7 @@ public final class ExpectedSchema {
   /** The values that no list of classes may lack, by column. */
   private final Map<Column, List<String>> words = new HashMap<>();
 
-  /** The same for the label of images and arrays. */
+  /** The classes of images and arrays that no definition may lack. Empty for a table. */
   private final List<String> classes;
 
   /**
@@ -255,12 +255,18 @@ public final class ExpectedSchema {
     return found;
   }
 
-  /** The same for statistics, whose sums will tell the classes, and which columns have words. */
+  /**
+   * Lists how a run of statistics reads the data in another way. Its sums will tell the classes,
+   * and which columns have words.
+   */
   public List<SchemaDifference> differencesOfStatistics(DataSpec spec) {
     return differences(spec, true, false, false);
   }
 
-  /** The same after statistics. They may find that numbers are words, such as postal codes. */
+  /**
+   * Lists how a run after statistics reads the data in another way. They may have found that
+   * numbers are words, such as postal codes.
+   */
   public List<SchemaDifference> differencesAfterStatistics(DataSpec spec) {
     return differences(spec, true, true, false);
   }
@@ -297,8 +303,9 @@ public final class ExpectedSchema {
   }
 
   /**
-   * The same for statistics, which may go without columns of words. They need one known class:
-   * otherwise the training would learn {@code 0} and {@code 1} as further classes.
+   * Checks the column titles of a run of statistics, which may go without columns of words. It
+   * needs one known class: otherwise the training would learn {@code 0} and {@code 1} as further
+   * classes.
    */
   public void checkTitlesOfStatistics(DataSpec spec) {
     // With a column to spare, another title is likely. Training would drop the column for all.

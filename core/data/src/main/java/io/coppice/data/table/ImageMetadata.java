@@ -75,7 +75,10 @@ public final class ImageMetadata {
         samples, (kept, content) -> new NamedPeople(kept, content, Optional.of(table), names));
   }
 
-  /** Otherwise it would keep whole classes together, and leave nothing to test with. */
+  /**
+   * Whether a column varies within a class. If not, it would keep whole classes together, and leave
+   * nothing to test with.
+   */
   private static boolean differsWithinAClass(Column column, List<Images.Sample> samples) {
     long pairs =
         samples.stream()

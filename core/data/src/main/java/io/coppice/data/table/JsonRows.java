@@ -45,7 +45,7 @@ record JsonRows(Path file, List<String> keys, boolean skipsBroken) implements Li
   /** The full name of an Avro record or enum, such as {@code clinic.stays.Value}. */
   private static final Pattern AVRO_NAME = Pattern.compile("[\\w.]+\\.[A-Z]\\w*");
 
-  /** The same limit as for the columns of a CSV file. */
+  /** Equals the limit for the columns of a CSV file. */
   private static final int MAX_KEYS = 16_384;
 
   /**

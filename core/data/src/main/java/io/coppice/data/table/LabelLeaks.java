@@ -56,7 +56,7 @@ public final class LabelLeaks {
   /** By sample. Computed once, because a nameless person is a hash of the whole row. */
   private final long[] persons;
 
-  /** Of each sample: its class, or the rank of its number. */
+  /** For each sample, its class or the rank of its number. */
   private final double[] labels;
 
   /** The log-likelihood ratio that chance hardly reaches in any column. */
@@ -118,7 +118,7 @@ public final class LabelLeaks {
     return notes.list();
   }
 
-  /** The same for the label and the columns of a run. It never fails, whatever a row holds. */
+  /** Warns about columns of a run that leak its label. It never fails, whatever a row holds. */
   public static List<Diagnostic> in(Dataset data, DataSpec run) {
     try {
       return in(

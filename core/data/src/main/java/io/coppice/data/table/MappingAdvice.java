@@ -72,7 +72,10 @@ public final class MappingAdvice {
         missing);
   }
 
-  /** Such as {@code after.age} for {@code age}, or {@code Heart-Rate} for {@code heart_rate}. */
+  /**
+   * Whether a title is a variant of a name, such as {@code after.age} for {@code age}, or {@code
+   * Heart-Rate} for {@code heart_rate}.
+   */
   private static boolean hasTitle(Column column, String name) {
     return letters(column.title().replaceFirst(".*\\.", "")).equals(letters(name))
         || letters(column.title()).equals(letters(name));

@@ -39,7 +39,7 @@ final class OutlierCheck {
   private final Column column;
   private final Optional<Column> classes;
 
-  /** Those with a number other than 0, and the logarithms of their sizes. */
+  /** The rows with a number other than 0. {@link #logs} has the logarithms of their magnitudes. */
   private final int[] rows;
 
   private final double[] logs;

@@ -45,7 +45,8 @@ final class ParquetReader {
   private static final String BYTES = "bytes";
 
   /**
-   * Otherwise the library tells every user about the processor. Kept, or the level would be lost.
+   * Silenced, or the library would tell every user about the processor. The field keeps the logger
+   * and its level alive.
    */
   private static final Logger LIBRARY = Logger.getLogger("dev.hardwood");
 

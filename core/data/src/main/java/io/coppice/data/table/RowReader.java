@@ -27,7 +27,7 @@ public final class RowReader {
   private final TableOptions options;
   private final MissingValues missingValues;
 
-  /** Of the columns in the schema, by their name in the model. */
+  /** The missing values of the schema's columns, by their name in the model. */
   private final Map<String, MissingValues> missingByColumn = new HashMap<>();
 
   private final Map<String, Feature> exact = new HashMap<>();

@@ -32,7 +32,7 @@ public final class SchemaInference {
       origin: rows  # write 'public' once all ranges and values come from a codebook
       """;
 
-  /** So few whole numbers may be codes. */
+  /** A column with only this many different whole numbers may hold codes. */
   private static final int FEW = 20;
 
   /** A feature whose listed values cover this share of its cells needs no second look. */

@@ -70,7 +70,7 @@ public final class Table {
   /** Rows of the files up to now. */
   private int position;
 
-  /** Of each row; null for one that was not found. Empty for a table without images. */
+  /** Each row's image; null for one that was not found. Empty for a table without images. */
   private final List<ImageFile> images = new ArrayList<>();
 
   /** Columns that the files mark as classes. */
@@ -154,7 +154,7 @@ public final class Table {
     return List.copyOf(columns.values());
   }
 
-  /** Also those that are ignored or have no name, if all files have them. */
+  /** The columns that all files have, including ignored and nameless ones. */
   List<Column> allColumns() {
     return all.values().stream().filter(column -> column.size() == rows).toList();
   }

@@ -216,7 +216,10 @@ record TableInputs(
         .toList();
   }
 
-  /** Otherwise knots or gaps could pick single people by their exact values. */
+  /**
+   * Whether cells must be rounded, because knots or gaps could pick single people by their exact
+   * values.
+   */
   private static boolean roundsCells(Feature.Number number) {
     return number.ramps().isPresent() || !number.gaps().isEmpty();
   }

@@ -232,7 +232,7 @@ public record TableOptions(
     }
   }
 
-  /** The same options, for a later export of a table whose owner has agreed. */
+  /** Returns these options for a later export of a table whose owner has agreed. */
   public TableOptions readingBy(Optional<AgreedSchema> earlier) {
     return with(mapping, schema, earlier);
   }

@@ -49,7 +49,7 @@ final class TableReview {
 
   static final int MAX_VALUES = 100;
 
-  /** Of a column of codes; each becomes an input. */
+  /** The most codes that are kept of one column, because each becomes an input. */
   private static final int MAX_CODES = 300;
 
   /** More values that look like numbers with a decimal comma are hardly categories. */
@@ -310,7 +310,10 @@ final class TableReview {
             || (ColumnRole.isEvent(column) && ColumnRole.isSurvivalTime(label, List.of(column))));
   }
 
-  /** So few samples are only for a trial: their definition cannot be published. */
+  /**
+   * Whether the samples are so few that they are only for a trial: their definition cannot be
+   * published.
+   */
   private boolean isTiny() {
     return chosen.length < RareValueSuppression.MIN_COUNTED;
   }

@@ -49,7 +49,7 @@ public record TableSamples(
   }
 
   /**
-   * The same rows with the classes in another column.
+   * Returns these rows with the classes in another column.
    *
    * @param areNumbers whether a run predicts a number; empty if the values decide
    */

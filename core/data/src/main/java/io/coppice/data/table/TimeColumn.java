@@ -66,7 +66,10 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
         !first.matches("\\d\\d?:.*"));
   }
 
-  /** Of two notations, the right one reads more cells, or jumps less from row to row. */
+  /**
+   * Reads times in two notations, and takes the one that reads more cells, or jumps less from row
+   * to row.
+   */
   private static TimeColumn read(
       Column column,
       ToDoubleFunction<String> one,

@@ -43,7 +43,9 @@ public record ValidationSplit(
   /** Ten more than a sum needs, because a run may leave out some people. */
   private static final int MIN_HELD_OUT = 60;
 
-  /** So many can still validate after one of them was erased, who leaves with 49 others. */
+  /**
+   * This many held-out people can still validate after one was erased, who leaves with 49 others.
+   */
   private static final int SAFE_HELD_OUT = 110;
 
   private static final double MAX_SHARE = 1 / 3.0;

@@ -34,7 +34,7 @@ public enum Encoding {
   /** Quantised: a value is off by at most 1/14 of the largest in its group ({@link Quantiser}). */
   INT4(4),
 
-  /** The same with 1/254. */
+  /** Quantised: a value is off by at most 1/254 of the largest in its group ({@link Quantiser}). */
   INT8(Byte.SIZE),
 
   /** Whole numbers in 2 bytes each. Values are rounded to the nearest, ties to even. */

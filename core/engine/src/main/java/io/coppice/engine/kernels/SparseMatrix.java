@@ -44,7 +44,9 @@ public final class SparseMatrix {
         rows, columns, active, Math.ceilDiv(columns, Math.clamp(blocksWanted, 1, mostBlocks)));
   }
 
-  /** The same without blocks, for inference. */
+  /**
+   * Creates a matrix without blocks, for inference. The arguments are those of {@link #inBlocks}.
+   */
   public static SparseMatrix inOneBlock(int rows, int columns, int[] active) {
     return new SparseMatrix(rows, columns, active, columns);
   }

@@ -31,7 +31,7 @@ public record Axis(int size, int stride, int before, int after, int dilation) {
         Math.min(before, after));
   }
 
-  /** The same padding at both ends, and no dilation. */
+  /** Creates an axis with equal padding at both ends, and no dilation. */
   public Axis(int size, int stride, int padding) {
     this(size, stride, padding, padding, 1);
   }

@@ -137,7 +137,7 @@ public sealed interface LayerSpec {
       return rows.equals(Axis.SINGLE) && columns.equals(Axis.SINGLE);
     }
 
-    /** The same with another number of output channels. */
+    /** Returns a copy with another number of output channels. */
     public Convolution withOutputs(int others) {
       return new Convolution(name, others, rows, columns, bias, prunable, initialisation);
     }
@@ -219,7 +219,7 @@ public sealed interface LayerSpec {
       checkOutputs(name, outputs);
     }
 
-    /** The same with another number of output features. */
+    /** Returns a copy with another number of output features. */
     public Linear withOutputs(int others) {
       return new Linear(name, others, bias, initialisation);
     }
@@ -437,7 +437,7 @@ public sealed interface LayerSpec {
     int source(Shape input, int output);
   }
 
-  /** The same values in row-major order, in another shape. */
+  /** Gives the values another shape, and keeps their row-major order. */
   record Reshape(Shape output) implements Rearrangement {
 
     @Override
@@ -538,7 +538,7 @@ public sealed interface LayerSpec {
     /** The chains. One without layers passes the input on. */
     List<List<LayerSpec>> branches();
 
-    /** The same block with other branches. */
+    /** Returns a copy of this block with other branches. */
     Branching withBranches(List<List<LayerSpec>> others);
 
     /**

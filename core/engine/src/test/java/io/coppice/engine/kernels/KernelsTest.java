@@ -266,7 +266,7 @@ class KernelsTest {
     assertCanaries(actual, size, actual.length);
   }
 
-  /** The same values without the sign of zeros, which depends on the start of a sum. */
+  /** Drops the sign of zeros, which depends on the start of a sum. */
   private static float[] unsigned(float[] values) {
     float[] unsigned = new float[values.length];
     for (int i = 0; i < values.length; i++) {

@@ -32,10 +32,10 @@ public final class Motion {
   /** The usual number of boxes is a mean over this time. */
   private static final float USUAL_SECONDS = 30;
 
-  /** Of 255. A covered lens shows nothing brighter. */
+  /** A brightness from 0 to 255. A covered lens shows nothing brighter. */
   private static final int BLACK = 32;
 
-  /** So many boxes beyond twice the usual number are a fault of the picture. */
+  /** This many boxes beyond twice the usual number are a fault of the picture. */
   private static final int FLOOD = 10;
 
   private final Box picture;

@@ -16,7 +16,7 @@ final class Scene {
   /** Cells by which a shaken camera may shift the picture: about 3 % of its width. */
   private static final int SHAKE = 6;
 
-  /** So many cells show how the whole picture has changed. */
+  /** The number of cells that are sampled to see how the whole picture has changed. */
   private static final int PROBES = 2000;
 
   /** Light changes dark and bright cells differently, so each band of brightness has its offset. */
@@ -28,10 +28,10 @@ final class Scene {
   /** Fewer cells match some place by chance. */
   private static final int MIN_COMPARED = 48;
 
-  /** Of 255. Compression changes a cell by less. */
+  /** A difference of brightness, from 0 to 255. Compression changes a cell by less. */
   private static final int MIN_CHANGE = 20;
 
-  /** Of 255. Noise and soft light add less to the mean contrast along an outline. */
+  /** A contrast from 0 to 255. Noise and soft light add less to the mean along an outline. */
   private static final int MIN_CONTRAST = 3;
 
   /** The time constants of a cell's mean colour, and of its mean difference from that colour. */
@@ -48,7 +48,7 @@ final class Scene {
   /** The newest frame, which its owner overwrites. */
   private final byte[] now;
 
-  /** The same before {@link #expose}, which leaves a trace of the scene on each object. */
+  /** The newest frame before {@link #expose}, which leaves a trace of the scene on each object. */
   private final byte[] unexposed;
 
   /** Like these, in the order row, column, colour. */

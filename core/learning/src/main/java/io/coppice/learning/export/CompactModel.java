@@ -33,7 +33,10 @@ public final class CompactModel {
     return useful;
   }
 
-  /** The same model without what nothing reads; pruned weights that are left are 0. */
+  /**
+   * Cuts the units that nothing reads. The model computes the same; pruned weights that are left
+   * are 0.
+   */
   public static TrainedModel of(TrainedModel model) {
     Architecture architecture = model.architecture();
     LayerStack stack = architecture.stack();

@@ -58,7 +58,7 @@ final class ConstantUnits {
    * Follows the values through a layer. Units in branches are left alone.
    *
    * @param values the value of every channel or feature if it is constant, otherwise NaN
-   * @return the same for the output
+   * @return the constant value of every output, otherwise NaN
    */
   private double[] layer(LayerSpec spec, Shape in, Shape out, double[] values) {
     return switch (spec) {

@@ -52,7 +52,7 @@ public final class Predictions {
     this(model, data, Thresholds.NONE);
   }
 
-  /** The same with answers that follow thresholds. */
+  /** Predicts a data set, with answers that follow the thresholds. */
   public Predictions(TrainedModel model, Dataset data, Thresholds thresholds) {
     LayerStack stack = model.architecture().stack();
     inputs = data.preprocessToPredict(model.data(), stack.input());
@@ -191,8 +191,8 @@ public final class Predictions {
    * @param other may lack the last classes
    * @param margin an excess error that does not count: in accuracy, or in standard deviations of
    *     the target
-   * @param skillMargin the same for the Brier score, as a share of what guessing the class
-   *     frequencies scores
+   * @param skillMargin an excess Brier score that does not count, as a share of what guessing the
+   *     class frequencies scores
    */
   public double worseThan(Predictions other, double margin, double skillMargin) {
     double allowed = margin * inputs.target().map(Target::deviation).orElse(1.0);
@@ -289,7 +289,7 @@ public final class Predictions {
         + format("accuracy %.4f", 1 - meanError(samples));
   }
 
-  /** The same for all labelled samples. */
+  /** Describes how good the answers to all labelled samples are, as {@link #score(int[])} does. */
   public String score() {
     return score(labelled());
   }

@@ -19,7 +19,7 @@ public record Thresholds(Map<Integer, Double> byClass) {
   public static final Thresholds NONE = new Thresholds(Map.of());
 
   /**
-   * The same with a further threshold.
+   * Returns a copy with a further threshold.
    *
    * @param classes of the model
    * @throws IllegalArgumentException if the class is unknown, or the threshold is no probability
@@ -41,7 +41,10 @@ public record Thresholds(Map<Integer, Double> byClass) {
     return new Thresholds(Map.copyOf(all));
   }
 
-  /** Of several classes that reach their thresholds, the one that exceeds its own most wins. */
+  /**
+   * Returns the class to answer. If several reach their thresholds, the one that exceeds its own
+   * most wins.
+   */
   public int answer(double[] probabilities, int mostProbable) {
     return byClass.isEmpty()
         ? mostProbable

@@ -62,7 +62,7 @@ public record TrainedModel(
         offsets);
   }
 
-  /** The same model in another form. */
+  /** Returns this model with another network, such as a compact one. */
   public TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
     return new TrainedModel(
         run, round, maskVersion, other, loss, data, otherMask, otherParameters, privacy, offsets);

@@ -160,7 +160,7 @@ record Graph(
   }
 
   /**
-   * The same graph with some nodes replaced, and without those that nothing needs then.
+   * Replaces some nodes, and drops those that nothing needs then.
    *
    * @param replacements by the output of the node that they replace
    */
@@ -169,12 +169,15 @@ record Graph(
         nodes.stream().map(old -> replacements.getOrDefault(old.output(), old)).toList());
   }
 
-  /** The same graph with other nodes, of which it keeps those that the output needs. */
+  /** Returns a copy with other nodes, of which it keeps those that the output needs. */
   Graph withNodes(List<Node> others) {
     return with(output, constants, others);
   }
 
-  /** The same, with another output and constants. */
+  /**
+   * Returns a copy with another output, constants and nodes. It keeps the nodes that the output
+   * needs.
+   */
   Graph with(String output, Map<String, TensorProto> constants, List<Node> others) {
     Set<String> needed = new HashSet<>(Set.of(output));
     List<Node> kept = new ArrayList<>();

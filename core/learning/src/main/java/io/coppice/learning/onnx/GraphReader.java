@@ -350,7 +350,7 @@ final class GraphReader {
         new LayerSpec.Linear(name, weight.shape().getFirst(), false, KaimingUniform.DEFAULT));
   }
 
-  /** The same layer with a bias. */
+  /** Adds a bias to the layer that has computed a value. */
   private Value biased(Value product, Tensor bias) {
     LayerSpec layer =
         switch (product.layer()) {
@@ -552,8 +552,8 @@ final class GraphReader {
   }
 
   /**
-   * The same parts, the first ones as one value if they have been joined before. A DenseNet joins
-   * the results of all layers so far before each layer.
+   * Replaces the first parts by one value if they have been joined before. A DenseNet joins the
+   * results of all layers so far before each layer.
    */
   private List<Value> shortened(Node node, List<Value> parts) {
     for (int count = parts.size() - 1; count > 1; count--) {

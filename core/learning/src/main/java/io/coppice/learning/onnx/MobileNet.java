@@ -85,7 +85,7 @@ public final class MobileNet {
   }
 
   /**
-   * The same graph with zeros for the makers' weights.
+   * Builds the graph with zeros instead of the pretrained weights.
    *
    * @throws IllegalArgumentException unless it {@link #takes} the input
    */

@@ -54,7 +54,7 @@ record Node(
     return own.replaceAll("^/|/(node_\\w+|" + Pattern.quote(type) + "(_\\d+)?)$", "");
   }
 
-  /** The same operator on other values. */
+  /** Returns a copy that reads other values. */
   Node withInputs(List<String> others) {
     return new Node(type, name, others, outputs, attributes);
   }
@@ -64,7 +64,7 @@ record Node(
     return new Node(other, name, otherInputs, List.of(output()), Map.of());
   }
 
-  /** The same node with its first output only, and without an attribute. */
+  /** Returns a copy with only the first output, and without an attribute. */
   Node without(String attribute) {
     Map<String, AttributeProto> others = new HashMap<>(attributes);
     others.remove(attribute);

@@ -226,7 +226,7 @@ public final class OnnxNetwork {
   }
 
   /**
-   * The same network with fewer channels and features.
+   * Returns this network with fewer channels and features.
    *
    * @param smaller the layout of its parameters, with the same tensors in other sizes
    */
@@ -253,7 +253,7 @@ public final class OnnxNetwork {
   }
 
   /**
-   * The same network with more outputs.
+   * Returns this network with more outputs.
    *
    * @throws IllegalArgumentException if its last layer does not have a row for each class
    */

@@ -40,7 +40,9 @@ final class ScikitLearn {
     return type == DataType.INT64_VALUE || type == DataType.STRING_VALUE;
   }
 
-  /** The same graph with probabilities as a tensor, and with operators of ONNX's own. */
+  /**
+   * Rewrites a graph so that it has only ONNX's own operators, and its probabilities are a tensor.
+   */
   static Graph plain(Graph graph) {
     Map<String, TensorProto> constants = new LinkedHashMap<>(graph.constants());
     List<Node> nodes = new ArrayList<>();

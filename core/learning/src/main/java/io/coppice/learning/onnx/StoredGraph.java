@@ -95,7 +95,7 @@ final class StoredGraph {
   }
 
   /**
-   * The same graph for fewer channels and features.
+   * Rewrites a stored graph for fewer channels and features.
    *
    * @param dims the new sizes of trained tensors, by name
    * @param reshapes what the graph reshapes, by the name of the result

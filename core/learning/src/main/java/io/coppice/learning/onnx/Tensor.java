@@ -100,14 +100,14 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
     return values()[0];
   }
 
-  /** The same values in another shape. */
+  /** Gives the values another shape of equal size. */
   Tensor reshaped(List<Integer> other) {
     checkArgument(
         size(other) == size(), "A tensor of shape %s cannot become one of shape %s.", shape, other);
     return new Tensor(other, whole, source, origin);
   }
 
-  /** The same values as whole numbers, or as they are. */
+  /** Casts the values to whole numbers, or leaves them as they are. */
   Tensor as(boolean wholeNumbers) {
     return wholeNumbers == whole
         ? this

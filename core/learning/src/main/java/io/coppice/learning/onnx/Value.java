@@ -114,7 +114,7 @@ final class Value {
     return new Value(this, shape, null, 0, same, refusal);
   }
 
-  /** The same values in another shape. */
+  /** Gives the values another shape of equal size. */
   Value reshaped(List<Integer> other) {
     Shape from = maps();
     Shape to = maps(other);

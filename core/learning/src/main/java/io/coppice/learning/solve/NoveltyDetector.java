@@ -107,7 +107,7 @@ public record NoveltyDetector(
   }
 
   /**
-   * The same with a limit that nearly all of these photos are within.
+   * Returns a detector with a limit that nearly all of these photos are within.
    *
    * @param photos as inputs of the network
    * @param isUnseen false if the sums may have them. They then look nearer than new ones would

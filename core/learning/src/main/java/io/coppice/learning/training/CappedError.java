@@ -42,7 +42,7 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
   }
 
   /**
-   * The same for guessing: the run's mean, or the weighted share of each class.
+   * Returns the errors of guessing: the run's mean, or the weighted share of each class.
    *
    * @param shares how frequent each class is; empty if all are equal
    * @param weights of the classes in training; empty if all are equal

@@ -31,8 +31,8 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
   }
 
   /**
-   * The same, but a sample's gradient gets the length of its error, relative to the largest error
-   * that any label would give it. A record adds the mean of its samples.
+   * Creates a sum in which a sample's gradient gets the length of its error, relative to the
+   * largest error that any label would give it. A record adds the mean of its samples.
    *
    * <p>Clipping shortens the gradients of mistakes most, so it undoes class weights and makes a
    * model overconfident. Here the factor does not depend on the label, so neither happens.

@@ -76,7 +76,8 @@ public final class LocalTrainer {
   }
 
   /**
-   * The same, but it may end early.
+   * Trains like {@link #train(Dataset, int[], int, float[], Mask, double, float[])}, but may end
+   * early.
    *
    * @param hasTime asked before every step but the first
    */

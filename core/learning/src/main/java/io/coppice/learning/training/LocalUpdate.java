@@ -14,8 +14,8 @@ import io.coppice.engine.model.Mask;
 public record LocalUpdate(float[] activeDelta, double meanLoss, int steps) {
 
   /**
-   * The same update with decoupled weight decay (Loshchilov and Hutter, 2019), once for all steps.
-   * Biases and normalisations do not decay.
+   * Adds decoupled weight decay (Loshchilov and Hutter, 2019), once for all steps. Biases and
+   * normalisations do not decay.
    *
    * @param model that training started from, in layout order
    * @param share of each weight that is subtracted

@@ -24,7 +24,7 @@ interface MetricsCollector {
     return of(data, data.size(), outputs);
   }
 
-  /** The same for so many samples that are drawn from the data. */
+  /** Creates a collector for this many samples that are drawn from the data. */
   static MetricsCollector of(Dataset data, int samples, int outputs) {
     return data.target()
         .<MetricsCollector>map(Numbers::new)

@@ -78,7 +78,7 @@ public final class Scores {
     return of(outputs, _ -> true);
   }
 
-  /** The same on some of the samples. */
+  /** The score of {@link #outputs} on the chosen samples; NaN if they do not define it. */
   public double of(float[] outputs, IntPredicate chosen) {
     return of(outputs, IntStream.range(0, samples.size()).filter(chosen).toArray());
   }
@@ -109,8 +109,8 @@ public final class Scores {
   }
 
   /**
-   * The same on some of the samples. It draws blocks of neighbours, because those are often of one
-   * person or machine that no column names.
+   * Like {@link #gain(float[], float[])}, on the chosen samples. It draws blocks of neighbours,
+   * because those are often of one person or machine that no column names.
    */
   public Optional<Interval> gain(float[] outputs, float[] baseline, IntPredicate chosen) {
     List<int[]> groups =

@@ -252,7 +252,7 @@ class OnnxFileTest {
             new Feature.Number("pressure", 130.94, 23.19, OptionalDouble.empty()));
   }
 
-  /** The same cells give the same class here, in ONNX Runtime, and after another import. */
+  /** A row gets the same class here, in ONNX Runtime, and after another import. */
   @ParameterizedTest
   @CsvSource({
     "false, 1, false",

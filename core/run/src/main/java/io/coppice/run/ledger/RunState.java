@@ -953,7 +953,10 @@ public final class RunState {
         .toList();
   }
 
-  /** Those that the open round has asked already, and a draw of the others that are not missing. */
+  /**
+   * The agents that the open round has asked already, and a draw of the others that are not
+   * missing.
+   */
   private List<String> participantsOf(int round) {
     List<String> others = without(askableWithout(absentKeepers()), participants.keySet());
     TreeSet<String> all = new TreeSet<>(participants.keySet());
@@ -966,7 +969,7 @@ public final class RunState {
    *
    * @param contributors in ascending order; none drop the round
    * @param aggregatesDigest of the round before; empty for the first round
-   * @param deltasDigest the same without importance
+   * @param deltasDigest of the deltas of the round before, without importance
    * @param voided aggregate shards of the round before whose sum was out of range
    */
   public RoundClosed closing(

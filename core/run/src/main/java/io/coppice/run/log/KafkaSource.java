@@ -95,7 +95,7 @@ final class KafkaSource implements RecordSource {
    * Must come before any request for offsets: the client logs errors about partitions that are not
    * assigned.
    *
-   * @return those that were not assigned before
+   * @return the partitions that were not assigned before
    */
   private Collection<TopicPartition> assign(Collection<Place> wanted) {
     Map<TopicPartition, Place> added = new HashMap<>();

@@ -9,7 +9,7 @@ public record LogPosition(Topic topic, int partition, long offset) {
     return new LogPosition(entry.topic(), entry.partition(), entry.offset());
   }
 
-  /** Such as {@code updates-3@17}. */
+  /** Returns topic, partition and offset, such as {@code updates-3@17}. */
   @Override
   public String toString() {
     return LogRecord.position(topic, partition, offset);

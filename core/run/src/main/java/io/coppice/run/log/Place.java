@@ -9,7 +9,7 @@ public record Place(Topic topic, int partition) {
     return new Place(entry.topic(), entry.partition());
   }
 
-  /** Such as {@code updates-3}. */
+  /** Returns topic and partition, such as {@code updates-3}. */
   @Override
   public String toString() {
     return topic.suffix() + "-" + partition;

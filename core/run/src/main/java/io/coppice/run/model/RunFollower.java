@@ -270,7 +270,10 @@ public final class RunFollower implements AutoCloseable {
         : initialModel();
   }
 
-  /** Also works if the log has lost its checkpoints: the aggregates lead to the same model. */
+  /**
+   * Starts from the initial model. That works if the log has lost its checkpoints, because the
+   * aggregates lead to the same model.
+   */
   private Optional<Checkpoints.Checkpoint> initialModel() {
     List<Long> beginnings = Collections.nCopies(reader.partitions(Topic.AGGREGATES), 0L);
     return Optional.of(

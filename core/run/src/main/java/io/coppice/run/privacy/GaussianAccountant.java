@@ -62,7 +62,7 @@ public final class GaussianAccountant {
     return muSquared == 0 ? 0 : least(tried -> delta(Math.sqrt(muSquared), tried) <= delta);
   }
 
-  /** The same for people. It is rounded up, so it never promises too much. */
+  /** The epsilon at {@link #DELTA}, as text. It is rounded up, so it never promises too much. */
   public static String epsilonText(double muSquared) {
     double epsilon = epsilon(muSquared, DELTA);
     return BigDecimal.valueOf(epsilon * (1 - 1e-9))
@@ -76,7 +76,7 @@ public final class GaussianAccountant {
     return 1 - tail(Math.sqrt(muSquared) / 2);
   }
 
-  /** The same as an upper bound for people, such as {@code 80 %}. */
+  /** {@link #rightGuesses} as a percentage that is rounded up, such as {@code 80 %}. */
   public static String rightGuessesText(double muSquared) {
     return (int) Math.ceil(100 * rightGuesses(muSquared)) + " %";
   }

@@ -30,7 +30,7 @@ public final class Unblinder {
   /**
    * @param keeper whose part it is
    * @param keys its private keys
-   * @param published the same keys in the log
+   * @param published its keys as the log has them
    * @param list digest of the list of contributors
    */
   public Unblinder(

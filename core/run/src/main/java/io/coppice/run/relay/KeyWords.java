@@ -30,7 +30,7 @@ public final class KeyWords {
   private KeyWords() {}
 
   /**
-   * Such as "maple river seven lantern acorn".
+   * Returns a key's fingerprint as words, such as "maple river seven lantern acorn".
    *
    * @param key as in the log
    */

@@ -85,7 +85,7 @@ public record Membership(
     return lines.toString();
   }
 
-  /** The same with the proxy of this environment, for a service that starts without it. */
+  /** Returns a copy with the proxy of this environment, for a service that starts without it. */
   public Membership withProxyInUse() {
     return new Membership(
         address,

@@ -22,7 +22,7 @@ record Proxy(String host, int port, Optional<String> credentials) {
 
   private static final int USUAL_PORT = 3128;
 
-  /** Otherwise Java sends no password to a proxy in front of HTTPS. It reads this only once. */
+  /** Lets Java send a password to a proxy in front of HTTPS. Java reads this setting only once. */
   static void allowPasswords() {
     System.setProperty("jdk.http.auth.tunneling.disabledSchemes", "");
   }

@@ -36,7 +36,7 @@ final class TrustedAuthorities {
           Path.of("/etc/pki/tls/certs/ca-bundle.crt"), // Red Hat
           Path.of("/etc/ssl/cert.pem")); // macOS
 
-  /** Of this machine. There are hundreds, so a process reads them once. */
+  /** This machine's root certificates. There are hundreds, so a process reads them once. */
   private static List<Certificate> installed = List.of();
 
   private TrustedAuthorities() {}

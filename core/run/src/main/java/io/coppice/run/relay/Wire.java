@@ -41,7 +41,7 @@ public final class Wire {
   /** The relay answers sooner if there are records. Some proxies cut connections after 30 s. */
   public static final int LONGEST_WAIT_SECONDS = 20;
 
-  /** Of a transaction. Tiny records take many times their bytes in memory. */
+  /** The most records in one transaction. Tiny records take many times their bytes in memory. */
   private static final int MAX_RECORDS = 200_000;
 
   private static final int LONGEST_KEY = 1 << 10;

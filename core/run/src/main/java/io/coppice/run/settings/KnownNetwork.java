@@ -21,7 +21,7 @@ import java.util.Optional;
  */
 public final class KnownNetwork {
 
-  /** Of the digests of all tensors before the head. */
+  /** The digest of the digests of MobileNet's tensors before the head. */
   private static final String MOBILENET =
       "3a64a7e1f3f1523651763eeb7ac9933c64961335643b3f9c45859462f08e1287";
 

@@ -27,7 +27,7 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
   public static final double MAX_LEARNING_RATE = 0.5;
   public static final int MAX_ROUNDS = 50;
 
-  /** Those limits for people. */
+  /** The limits on width, learning rate and rounds, as text for the consent form. */
   public static final String LIMITS =
       "up to %d neurons per layer, a learning rate of up to %s, and up to %d rounds"
           .formatted(MAX_WIDTH, MAX_LEARNING_RATE, MAX_ROUNDS);

@@ -24,7 +24,7 @@ public final class ValidationCurve {
    */
   private static final double MIN_GAIN = 0.01;
 
-  /** The same for a model that is wider than the last one. */
+  /** Replaces {@link #MIN_GAIN} for an earlier model that is wider than the last one. */
   private static final double MIN_GAIN_IF_WIDER = 0.03;
 
   private final RunDefinition run;
@@ -70,7 +70,7 @@ public final class ValidationCurve {
   }
 
   /**
-   * The same for a trained model. No round validates the last one, so the one before stands for it.
+   * The score of a trained model. No round validates the last one, so the one before stands for it.
    */
   public Optional<ValidationScore> near(int round) {
     return after(round).or(() -> after(round - 1)).filter(score -> score.round() >= 0);

@@ -40,7 +40,7 @@ public record ValidationScore(int round, double error, double standardError, dou
     return 4 * standardError <= Math.hypot(1, error);
   }
 
-  /** The same with the uncertainty of its difference from another score with as much noise. */
+  /** Returns this score with the standard error of its difference from an equally noisy one. */
   public ValidationScore forComparison() {
     return new ValidationScore(round, error, Math.sqrt(2) * standardError, guessError);
   }

@@ -82,7 +82,10 @@ public final class EventText {
     return Character.toUpperCase(name.charAt(0)) + name.substring(1);
   }
 
-  /** Such as {@code stopped by ann@desk: the lab moves}, or {@code finished early by ...}. */
+  /**
+   * Describes a stop, such as {@code stopped by ann@desk: the lab moves}, or {@code finished early
+   * by ...}.
+   */
   public static String of(RunStopped stopped) {
     return (stopped.getFinishes() ? "finished early" : "stopped")
         + by(stopped.getIssuer(), stopped.getReason());

@@ -289,7 +289,7 @@ public final class MetricsSummary {
         && loss() > DIVERGED * Math.log(Math.max(2, classes.samples().size()));
   }
 
-  /** Of the score. Errors of predicted numbers are taken to be normal. */
+  /** The standard error of the score. Errors of predicted numbers are taken to be normal. */
   private double standardError() {
     return switch (answers) {
       case NumberMetrics _ -> (1 - score()) * Math.sqrt(2.0 / samples());
@@ -309,7 +309,9 @@ public final class MetricsSummary {
     };
   }
 
-  /** Of a share, after Agresti and Coull (1998): it is not 0 if all answers are right. */
+  /**
+   * The variance of a share, after Agresti and Coull (1998): it is not 0 if all answers are right.
+   */
   private static double variance(double share, int samples) {
     double smoothed = (share * samples + 2) / (samples + 4.0);
     return smoothed * (1 - smoothed) / (samples + 4.0);

@@ -22,7 +22,7 @@ final class SlowAgents {
   /** A slow agent takes this many times as long as the median. */
   private static final double FACTOR = 3;
 
-  /** And this many seconds longer. Less is noise. */
+  /** A slow agent also takes this many seconds longer than the median. Less is noise. */
   private static final double SECONDS = 2;
 
   private record Answer(int round, long at) {}

@@ -116,7 +116,7 @@ class VectorsTest {
     };
   }
 
-  // The same names for both directions
+  // Names that both directions use
 
   private Input read(Map<String, Object> vectors) throws GeneralSecurityException {
     Map<String, RunKeys> keys = new LinkedHashMap<>();

@@ -26,7 +26,7 @@ class TimeLeftTest {
       0.27 0.27 0.39 0.40 0.45 0.30
       """;
 
-  /** The same with a link of 1 Mbit/s for each agent: new masks cost a lot. */
+  /** Seconds of each round of a demo with 1 Mbit/s for each agent: new masks cost a lot. */
   private static final String THIN_LINKS =
       """
       5.38 1.14 1.42 1.37 1.53 1.00 1.11 1.16 0.92 1.08 0.97 1.05 0.91 1.15 1.13 1.58

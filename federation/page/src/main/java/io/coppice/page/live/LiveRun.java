@@ -73,7 +73,7 @@ final class LiveRun {
   private final List<String> agents = new ArrayList<>();
   private final Map<String, Integer> numbers = new HashMap<>();
 
-  /** Of the newest round, and of those that the ledger has not reached yet. */
+  /** The submissions of the newest round, and of rounds that the ledger has not reached yet. */
   private final List<UpdateSubmitted> submissions = new ArrayList<>();
 
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();

@@ -203,7 +203,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   /**
-   * The same with the model's {@link #known} photos, if their file is beside it.
+   * Like {@link #read}, but also reads the model's {@link #known} photos if their file is beside
+   * it.
    *
    * @throws DataFormatException also if that file is damaged, or of another model
    */
@@ -270,13 +271,13 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
         known);
   }
 
-  /** The same with other known photos, or without any. */
+  /** Returns a copy with other known photos, or without any. */
   public ModelCard with(Optional<NoveltyDetector> photos) {
     return new ModelCard(model, json, photos);
   }
 
   /**
-   * The same for a model that can answer "unknown", if its algorithm allows that.
+   * Returns the card of a model that can answer "unknown", if its algorithm allows that.
    *
    * @param sum the aggregate of the model's round
    * @param photos of known classes, as they were read. They set the limit

@@ -81,7 +81,7 @@ public final class LabelCheck {
   }
 
   /**
-   * The same for a network that only its owner can compute.
+   * Tests an earlier model on a partner's data, for a network that only its owner can compute.
    *
    * @param own tests the model of that round on the owner's data
    */

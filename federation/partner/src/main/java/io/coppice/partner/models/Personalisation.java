@@ -73,7 +73,7 @@ public record Personalisation(
   /** Fewer other people cannot show what happens with the next one. */
   private static final int MIN_PEOPLE = 10;
 
-  /** Of the run's learning rate. Larger steps forget what the others have taught. */
+  /** A share of the run's learning rate. Larger steps forget what the others have taught. */
   private static final double GENTLE = 0.2;
 
   private static final String TOO_FEW = "too few samples to tell";
@@ -84,7 +84,7 @@ public record Personalisation(
   /**
    * Parameters after adapting.
    *
-   * @param scored the same, or those from before the tested samples were trained on
+   * @param scored these parameters, or those from before the tested samples were trained on
    * @param wins whether a gain over the common model, and their score, are reason to keep them
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared

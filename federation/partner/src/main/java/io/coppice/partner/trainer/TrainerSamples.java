@@ -18,7 +18,8 @@ import java.util.stream.IntStream;
 /** Chooses which of a trainer's samples each round of one run uses. */
 final class TrainerSamples {
   /**
-   * So many may be left out as rare. Otherwise a small site would refuse, and reveal a rare class.
+   * The number of samples that may be left out as rare. With fewer, a small site would refuse, and
+   * reveal a rare class.
    */
   private static final int RARE = 2 * RareValueSuppression.MIN_PEOPLE;
 

@@ -56,7 +56,7 @@ final class Measurement {
     return means.get(sum);
   }
 
-  /** Of the noise in each result of {@link #of}; 0 for a void round. */
+  /** The variance of the noise in each result of {@link #of}; 0 for a void round. */
   double variance() {
     return variance;
   }

@@ -108,7 +108,7 @@ public record StatisticsReport(TableStatistics statistics) {
             String.join(System.lineSeparator(), caveats()));
   }
 
-  /** The same lines as CSV. */
+  /** Returns the report's lines as CSV. */
   public String csv() {
     return Stream.concat(Stream.of(HEAD), lines().stream())
         .map(Csv::line)
