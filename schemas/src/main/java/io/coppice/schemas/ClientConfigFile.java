@@ -16,7 +16,7 @@ import java.util.TreeMap;
  */
 public record ClientConfigFile(Map<String, String> kafka, Map<String, String> registry) {
 
-  /** Key of the start of all topic names, among those for Kafka. */
+  /** The key that sets the prefix of all topic names. It is kept among the keys for Kafka. */
   public static final String TOPIC_PREFIX = "coppice.topic-prefix";
 
   static final String AUTO_REGISTER = "auto.register.schemas";
@@ -50,6 +50,10 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
     return new ClientConfigFile(kafka, registry);
   }
 
+  /**
+   * Combines these properties with the addresses of a cluster. {@link ClusterConfig} describes the
+   * arguments.
+   */
   public ClusterConfig cluster(String bootstrapServers, String registryUrl, String topicPrefix) {
     return new ClusterConfig(bootstrapServers, registryUrl, topicPrefix, kafka, registry);
   }

@@ -44,7 +44,10 @@ public record ClusterConfig(
     return bootstrapServers.startsWith("https://");
   }
 
-  /** Settings that all our Kafka clients share. */
+  /**
+   * Returns the settings that all our Kafka clients share, as a new map that the caller may change.
+   * They are the client properties and the brokers, without any choice of the group protocol.
+   */
   public Map<String, Object> kafka() {
     Map<String, Object> settings = new LinkedHashMap<>(clientProperties);
     settings.put("bootstrap.servers", bootstrapServers);
@@ -62,9 +65,11 @@ public record ClusterConfig(
   }
 
   /**
-   * Settings of an admin client.
+   * Returns {@link #kafka} with the timeouts of an admin client.
    *
    * @param answerMillis how long a call may take, unless the client properties say otherwise
+   * @throws org.apache.kafka.common.config.ConfigException if {@code request.timeout.ms} is not a
+   *     number
    */
   public Map<String, Object> admin(int answerMillis) {
     Map<String, Object> settings = kafka();
@@ -85,7 +90,7 @@ public record ClusterConfig(
     return isRelayed() || clientProperties.containsKey(FETCH_WAIT) ? this : withFetchWait(500);
   }
 
-  /** Returns a copy in which brokers hold a fetch this long if it finds no records. */
+  /** Returns a copy in which brokers hold a fetch for {@code millis} if it finds no records. */
   public ClusterConfig withFetchWait(int millis) {
     Map<String, String> changed = new LinkedHashMap<>(clientProperties);
     changed.put(FETCH_WAIT, String.valueOf(millis));
@@ -93,7 +98,10 @@ public record ClusterConfig(
         bootstrapServers, registryUrl, topicPrefix, changed, registryProperties);
   }
 
-  /** Settings of a consumer that reads committed records from given offsets, without a group. */
+  /**
+   * Returns {@link #kafka} for a consumer that reads committed records, without a group. The caller
+   * must seek: a missing or invalid offset is an error. Deserializers are not set.
+   */
   public Map<String, Object> reader() {
     Map<String, Object> settings = kafka();
     settings.put("isolation.level", "read_committed");
@@ -107,7 +115,7 @@ public record ClusterConfig(
   }
 
   /**
-   * Settings of a transactional producer.
+   * Returns {@link #kafka} for a transactional producer. Serializers are not set.
    *
    * @param transactionalId must be the same after a restart, so that the new producer fences the
    *     old one
@@ -123,17 +131,22 @@ public record ClusterConfig(
     return settings;
   }
 
-  /** The replicas of new topics, if the client properties name them as for Kafka Streams. */
+  /**
+   * Returns the replicas of new topics from the client property {@code replication.factor}, as in
+   * Kafka Streams; empty if it is not set.
+   */
   public Optional<Short> replication() {
     String key = "replication.factor";
     return Optional.ofNullable(
         (Short) ConfigDef.parseType(key, clientProperties.get(key), ConfigDef.Type.SHORT));
   }
 
+  /** Returns a topic's full name in this cluster, such as {@code coppice.rounds}. */
   public String name(Topic topic) {
     return topic.name(topicPrefix);
   }
 
+  /** Creates a client of the schema registry, with an empty cache. It connects on first use. */
   public SchemaRegistry newRegistry() {
     return new ConfluentSchemaRegistry(registryUrl, registryProperties, topicPrefix);
   }

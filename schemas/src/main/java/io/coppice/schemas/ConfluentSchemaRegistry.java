@@ -66,6 +66,8 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   private volatile int usableId;
 
   /**
+   * Creates a client, which connects on first use. Thread-safe.
+   *
    * @param url one URL, or several separated by commas
    * @param properties further settings by Confluent's keys, such as the timeouts {@code
    *     http.connect.timeout.ms} (5 s) and {@code http.read.timeout.ms} (10 s)

@@ -31,6 +31,7 @@ import org.apache.avro.specific.SpecificRecord;
  */
 public final class ContentDigest {
 
+  /** The length of every digest. */
   public static final int BYTES = 32;
 
   /** Fields that are computed from the digest. */
@@ -111,15 +112,23 @@ public final class ContentDigest {
     this(record.getSchema().getName());
   }
 
-  /** Digest of a record that contains its run id. */
+  /**
+   * Returns the digest of a record that contains its run id. It omits the field that is computed
+   * from it: the record's own digest or signature.
+   */
   public static ByteBuffer of(SpecificRecord record) {
     return new ContentDigest(record).fields(record).finish();
   }
 
+  /**
+   * Returns the digest of a ledger event. It covers the run id, so that the event is valid in no
+   * other run.
+   */
   public static ByteBuffer of(String runId, SpecificRecord event) {
     return new ContentDigest(event).value(runId).fields(event).finish();
   }
 
+  /** Returns the digest of the entry's event, as {@link #of(String, SpecificRecord)} does. */
   public static ByteBuffer of(LedgerEntry entry) {
     return of(entry.getRunId(), (SpecificRecord) entry.getEvent());
   }
@@ -134,9 +143,12 @@ public final class ContentDigest {
   }
 
   /**
-   * Digest of values that are not a record, written like the fields of one.
+   * Returns the digest of values that are not a record, written like the fields of one.
    *
-   * @param name what they are
+   * @param name separates this kind of digest from all others
+   * @param values null, Boolean, Integer, Long, Double, Instant, String, ByteBuffer, enums, Avro
+   *     records, or collections of these
+   * @throws IllegalArgumentException for any other type, such as an array
    */
   public static ByteBuffer ofValues(String name, Object... values) {
     ContentDigest digest = new ContentDigest(name);
@@ -146,7 +158,7 @@ public final class ContentDigest {
     return digest.finish();
   }
 
-  /** SHA-256 of plain bytes, such as the encoded values of a shard. */
+  /** Returns the plain SHA-256 of a buffer's remaining bytes, without moving its position. */
   public static ByteBuffer ofBytes(ByteBuffer bytes) {
     return ofAll(List.of(bytes));
   }
@@ -231,6 +243,7 @@ public final class ContentDigest {
     return ByteBuffer.wrap(sha256.digest());
   }
 
+  /** Returns a new SHA-256 hasher, for input that comes in pieces. It is not thread-safe. */
   public static MessageDigest newSha256() {
     try {
       return MessageDigest.getInstance("SHA-256");

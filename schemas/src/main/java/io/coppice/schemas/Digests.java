@@ -11,12 +11,12 @@ public final class Digests {
 
   private Digests() {}
 
-  /** All digits, in hexadecimal. */
+  /** Returns the remaining bytes in lower-case hexadecimal: 64 digits for a SHA-256. */
   public static String hex(ByteBuffer digest) {
     return HexFormat.of().formatHex(Buffers.toArray(digest));
   }
 
-  /** Enough digits to tell two digests apart. */
+  /** Returns the first 16 hexadecimal digits, for messages; {@code none} for an empty digest. */
   public static String brief(ByteBuffer digest) {
     String hex = hex(digest);
     return hex.isEmpty() ? "none" : hex.substring(0, Math.min(SHOWN_DIGITS, hex.length()));

@@ -10,7 +10,7 @@ import org.apache.commons.codec.digest.MurmurHash2;
 /** Keys and partitions of records. Keys are plain text, so every tool shows them. */
 public final class LogKeys {
 
-  /** What names of runs, agents and partners look like. */
+  /** The regular expression for the names of runs, agents and partners. */
   public static final String NAME = "[a-z0-9-]{1,64}";
 
   /** The rule for names, as error messages state it. */
@@ -26,9 +26,9 @@ public final class LogKeys {
   }
 
   /**
-   * Why an id is not allowed; empty if it is.
+   * Returns a sentence on why an id is not allowed; empty if it is.
    *
-   * @param what the id is, such as "Run id"
+   * @param what begins the sentence, such as "Run id"
    */
   public static Optional<String> nameFault(String what, String id) {
     return isName(id)
@@ -37,30 +37,39 @@ public final class LogKeys {
   }
 
   /**
-   * @throws IllegalArgumentException if an id is not allowed
+   * Checks the id of a run, an agent or a partner.
+   *
+   * @param what begins the message, such as "Run id"
+   * @throws IllegalArgumentException unless the id is {@value #NAME_WORDS}
    */
   public static void checkName(String what, String id) {
     Failures.throwIf(nameFault(what, id), IllegalArgumentException::new);
   }
 
-  /** Whether a key belongs to a run: it is the run id, maybe followed by a slash and more. */
+  /** Whether a key is a run's id, or begins with that id and a slash. False for a null key. */
   public static boolean isOfRun(String key, String runId) {
     return key != null
         && key.startsWith(runId)
         && (key.length() == runId.length() || key.charAt(runId.length()) == '/');
   }
 
-  /** Key in {@code agents}. */
+  /** Returns the key of a join in the topic {@code agents}: {@code RUN/AGENT}. */
   public static String agent(String runId, String agentId) {
     return runId + "/" + agentId;
   }
 
-  /** Key in {@code updates} and {@code aggregates}. */
+  /**
+   * Returns the key of a shard in {@code updates}, {@code aggregates} and {@code importance}:
+   * {@code RUN/delta/SHARD} or {@code RUN/importance/SHARD}.
+   */
   public static String shard(String runId, ShardKind kind, int shard) {
     return runId + (kind == ShardKind.DELTA ? "/delta/" : "/importance/") + shard;
   }
 
-  /** Key in {@code checkpoints}. */
+  /**
+   * Returns the key of a shard in {@code checkpoints}: {@code RUN/SHARD}. It has no round, so that
+   * compaction keeps only the newest checkpoint.
+   */
   public static String checkpoint(String runId, int shard) {
     return runId + "/" + shard;
   }
@@ -76,7 +85,12 @@ public final class LogKeys {
     return Math.floorMod(first + shard, partitions);
   }
 
-  /** Partition of a topic by run: Kafka's default for the run id as key. */
+  /**
+   * Returns a run's partition in the topics by run. It equals that of Kafka's default partitioner
+   * for the run id as key: MurmurHash2 of its UTF-8, without the sign bit.
+   *
+   * @param partitions the topic's number of partitions, at least 1
+   */
   public static int runPartition(String runId, int partitions) {
     byte[] key = runId.getBytes(StandardCharsets.UTF_8);
     return (MurmurHash2.hash32(key, key.length) & Integer.MAX_VALUE) % partitions;

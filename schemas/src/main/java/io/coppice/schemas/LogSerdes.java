@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.apache.avro.specific.SpecificRecord;
 
-/** The serdes of all topics. */
+/** One serde for each topic of the log, named after it. Thread-safe. */
 public final class LogSerdes {
 
   public final RecordSerde<TrainingRun> runs;
@@ -25,6 +25,7 @@ public final class LogSerdes {
 
   private final Map<Class<?>, RecordSerde<?>> byType = new HashMap<>();
 
+  /** Creates the serdes. They ask the registry only when they are used. */
   public LogSerdes(SchemaRegistry registry) {
     runs = add(registry, TrainingRun.class);
     commands = add(registry, RunCommand.class);
@@ -55,6 +56,7 @@ public final class LogSerdes {
     }
   }
 
+  /** Returns the serde of a topic's values, for code that handles all topics alike. */
   public RecordSerde<? extends SpecificRecord> of(Topic topic) {
     return byType.get(topic.type());
   }

@@ -53,13 +53,19 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
   private final ConcurrentHashMap<Integer, Written<T>> writtenById = new ConcurrentHashMap<>();
   private final ConcurrentHashMap<Integer, String> faultById = new ConcurrentHashMap<>();
 
+  /**
+   * Creates a serde. It asks the registry once per topic that it writes, and caches the schemas
+   * that it reads.
+   *
+   * @param type a class that Avro has generated
+   */
   public RecordSerde(SchemaRegistry registry, Class<T> type) {
     this.registry = registry;
     this.schema = SpecificData.get().getSchema(type);
     this.writer = new SpecificDatumWriter<>(schema);
   }
 
-  /** The writer schema. */
+  /** Returns the schema that records are written with, and converted to when they are read. */
   public Schema schema() {
     return schema;
   }
@@ -75,6 +81,14 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
     return idByTopic.computeIfAbsent(topic, t -> registry.idOf(t + "-value", schema));
   }
 
+  /**
+   * Encodes a record, and {@linkplain #register registers} its schema if that is still due.
+   *
+   * @param topic the topic's full name
+   * @return null for a null record, which is a tombstone
+   * @throws SerializationException if a required field is null
+   * @throws SchemaRegistry.RegistryException if the registry does not answer, or refuses the schema
+   */
   @Override
   public byte[] serialize(String topic, T record) {
     if (record == null) {
@@ -98,8 +112,10 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
   }
 
   /**
-   * Decodes a record.
+   * Decodes a record. The bytes may come from anybody.
    *
+   * @param topic ignored, because the bytes name their schema
+   * @return null for null bytes, which are a tombstone
    * @throws SerializationException if the bytes are not such a record, or the registry has no
    *     usable schema for them
    * @throws SchemaRegistry.RegistryException if the registry does not answer

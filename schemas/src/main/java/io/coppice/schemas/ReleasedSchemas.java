@@ -51,7 +51,7 @@ public final class ReleasedSchemas {
     static final SortedMap<Integer, Schema> BY_ID = byId();
   }
 
-  /** The schemas by id. */
+  /** Returns all released schemas by their fixed id. Each call parses the file into a new map. */
   public static SortedMap<Integer, Schema> byId() {
     SortedMap<Integer, Schema> schemas = new TreeMap<>();
     for (String line : Resources.text(ReleasedSchemas.class, FILE).lines().toList()) {

@@ -11,7 +11,10 @@ public final class RunCommands {
 
   private RunCommands() {}
 
-  /** Why a command is invalid, in one sentence; empty if it is valid. */
+  /**
+   * Returns a sentence on why a command is malformed; empty if it is not. Reason and issuer must
+   * not be too long, and only commands about an agent may name one. The run's state is not checked.
+   */
   public static Optional<String> fault(RunCommand command) {
     return tooLong("reason", command.getReason(), MAX_REASON_CHARS)
         .or(() -> tooLong("issuer", command.getIssuer(), MAX_ISSUER_CHARS))

@@ -24,15 +24,17 @@ public final class RunContext implements AutoCloseable {
 
   private RunContext() {}
 
+  /** Adds a run id to this thread's log lines. Close the result in the same thread. */
   public static RunContext of(String runId) {
     return new RunContext().put(RUN, runId);
   }
 
+  /** Adds a run id and a round to this thread's log lines. Close the result in the same thread. */
   public static RunContext of(String runId, int round) {
     return of(runId).put(ROUND, String.valueOf(round));
   }
 
-  /** For an agent, which may work on any run. */
+  /** Adds an agent id to this thread's log lines, whichever run it works on. */
   public static RunContext ofAgent(String agentId) {
     return new RunContext().put(AGENT, agentId);
   }

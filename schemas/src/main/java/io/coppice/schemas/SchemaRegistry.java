@@ -20,7 +20,8 @@ public interface SchemaRegistry {
   int idOf(String subject, Schema schema);
 
   /**
-   * The id of a schema, without registering it.
+   * Returns the id of a schema without registering it. The default calls {@link #idOf}, so a
+   * registry in which that has an effect must override it.
    *
    * @return empty if the subject lacks it
    * @throws RegistryException if the registry does not answer

@@ -28,7 +28,7 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519;
  */
 public final class Signatures {
 
-  /** The length of a signature. */
+  /** The length of a signature: 64 bytes. */
   public static final int BYTES = Ed25519.SIGNATURE_SIZE;
 
   /** What is wrong with bytes that {@link #isKey} refuses. */
@@ -44,16 +44,20 @@ public final class Signatures {
    * Digests of the latest signatures that were valid, each with its message and key. A partner
    * meets each signature three times: to unblind, to verify the round, and to recompute the model.
    */
-  private static final Map<ByteBuffer, Boolean> VALID =
-      Caches.lru(4096);
+  private static final Map<ByteBuffer, Boolean> VALID = Caches.lru(4096);
 
   private Signatures() {}
 
+  /** Generates an Ed25519 key pair from the platform's secure random numbers. */
   public static KeyPair newKeyPair() {
     return newKeyPair(ALGORITHM);
   }
 
-  /** A new key pair of an algorithm that every Java platform has. */
+  /**
+   * Generates a key pair from the platform's secure random numbers.
+   *
+   * @param algorithm a standard name that every Java platform has, such as {@code X25519}
+   */
   public static KeyPair newKeyPair(String algorithm) {
     try {
       return KeyPairGenerator.getInstance(algorithm).generateKeyPair();
@@ -62,13 +66,16 @@ public final class Signatures {
     }
   }
 
-  /** A public key as in {@link AgentJoined}: X.509 SubjectPublicKeyInfo in DER. */
+  /**
+   * Encodes a public key as the log has it: X.509 SubjectPublicKeyInfo in DER, 44 bytes for
+   * Ed25519.
+   */
   public static ByteBuffer encode(PublicKey key) {
     return ByteBuffer.wrap(key.getEncoded());
   }
 
   /**
-   * The inverse of {@link #encode}.
+   * Decodes a public key from the form of {@link #encode}.
    *
    * @throws IllegalArgumentException if the bytes are not an Ed25519 public key
    */
@@ -87,16 +94,21 @@ public final class Signatures {
   }
 
   /**
-   * Signs a submission.
+   * Signs the {@link ContentDigest} of a submission, and leaves the submission unchanged.
    *
    * @param submission complete except for its signature
    * @return the value for {@link UpdateSubmitted#setSignature}, 64 bytes
+   * @throws IllegalArgumentException unless the key is an Ed25519 key
    */
   public static ByteBuffer sign(UpdateSubmitted submission, PrivateKey key) {
     return sign(ContentDigest.of(submission), key);
   }
 
-  /** Signs a digest; 64 bytes. */
+  /**
+   * Signs a digest. The same digest and key always give the same 64 bytes.
+   *
+   * @throws IllegalArgumentException unless the key is an Ed25519 key
+   */
   public static ByteBuffer sign(ByteBuffer digest, PrivateKey key) {
     if (!(key instanceof EdECPrivateKey secret)
         || !secret.getParams().getName().equals(ALGORITHM)) {
@@ -110,8 +122,10 @@ public final class Signatures {
   }
 
   /**
-   * A submission's signature for one of its shards, with the public part of the key that has made
-   * it.
+   * Returns a submission's signature and public key for one of its shards, so that a shard
+   * aggregator can verify it instead of the coordinator.
+   *
+   * @param key the Ed25519 key that has signed the submission
    */
   public static SignatureCopy copy(UpdateSubmitted signed, PrivateKey key) {
     return new SignatureCopy(derivePublicKey(key), signed.getSignature());
@@ -165,16 +179,22 @@ public final class Signatures {
         : !submission.getSignature().hasRemaining();
   }
 
+  /** Whether a submission has this key's valid signature. False for an unsigned one. */
   public static boolean isSignedBy(UpdateSubmitted submission, PublicKey key) {
     return isSigned(ContentDigest.of(submission), submission.getSignature(), key);
   }
 
-  /** Whether a signature over a digest is that of a key. */
+  /** Whether {@code signed} is this key's valid signature over a digest. */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
     return isSigned(digest, signed, encode(key));
   }
 
-  /** The same for a key from the log. Bytes that are not a key have signed nothing. */
+  /**
+   * Whether {@code signed} is a key's valid signature over a digest. Malformed keys and signatures
+   * give false, never an exception.
+   *
+   * @param der the public key in the form of {@link #encode}
+   */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, ByteBuffer der) {
     ByteBuffer all = ContentDigest.ofValues("ValidSignature", digest, signed, der);
     boolean isValid = VALID.get(all) != null || verify(digest, signed, der);

@@ -43,11 +43,16 @@ public enum Topic {
   /** Lets time pass in the log, for deadlines. */
   TICKS("internal.ticks", Tick.class, Partitioning.BY_RUN, Retention.DAY);
 
+  /**
+   * How records find their partition: {@link LogKeys#runPartition} or {@link
+   * LogKeys#shardPartition}.
+   */
   public enum Partitioning {
     BY_RUN,
     BY_SHARD
   }
 
+  /** How long the brokers keep a topic's records. */
   public enum Retention {
     /** Evidence: stays until its run is archived. */
     FOREVER(Map.of("cleanup.policy", "delete", "retention.ms", "-1", "retention.bytes", "-1")),
@@ -118,16 +123,19 @@ public enum Topic {
     this.retention = retention;
   }
 
+  /**
+   * Returns the topic's full name, such as {@code coppice.rounds} for the prefix {@code coppice.}.
+   */
   public String name(String prefix) {
     return prefix + suffix;
   }
 
-  /** The name without the prefix. */
+  /** Returns the name without the prefix, such as {@code rounds} or {@code internal.ticks}. */
   public String suffix() {
     return suffix;
   }
 
-  /** The class of its values. */
+  /** Returns the Avro class of the topic's values. */
   public Class<? extends SpecificRecord> type() {
     return type;
   }
@@ -145,7 +153,7 @@ public enum Topic {
     return suffix.startsWith("internal.");
   }
 
-  /** The topic with this name after the prefix. */
+  /** Finds the topic with this {@link #suffix}; empty if there is none. */
   public static Optional<Topic> bySuffix(String suffix) {
     return Arrays.stream(values()).filter(topic -> topic.suffix.equals(suffix)).findFirst();
   }

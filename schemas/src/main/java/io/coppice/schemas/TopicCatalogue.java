@@ -83,7 +83,9 @@ public final class TopicCatalogue {
   /** A topic with its full name. */
   public record Entry(String name, Topic.Partitioning partitioning, Topic.Retention retention) {
 
-    /** The topic in which Kafka Streams keeps a store. */
+    /**
+     * Returns the topic in which Kafka Streams keeps a store: {@code APPLICATION-STORE-changelog}.
+     */
     public static Entry changelog(String applicationId, String store, Topic.Partitioning by) {
       return new Entry(applicationId + "-" + store + "-changelog", by, Topic.Retention.STATE);
     }
@@ -146,6 +148,9 @@ public final class TopicCatalogue {
       this(shardPartitions, runPartitions, replication, Topic.MAX_RECORD_BYTES);
     }
 
+    /**
+     * @throws IllegalArgumentException if a number of partitions is below 1
+     */
     public Sizing {
       if (shardPartitions < 1 || runPartitions < 1) {
         throw new IllegalArgumentException(
@@ -166,16 +171,21 @@ public final class TopicCatalogue {
     }
   }
 
+  /** Returns the log's topics in the order of {@link Topic}, and then any changelogs. */
   public List<Entry> entries() {
     return entries;
   }
 
   /**
-   * Creates missing topics and checks existing ones. Several processes may call this at once.
+   * Creates missing topics and checks existing ones. Several processes may call this at once. It
+   * waits up to 30 s for new topics to appear.
    *
-   * @param sizing for new topics; existing ones keep their number of partitions
-   * @return the actual numbers of partitions
-   * @throws MismatchException if existing topics are wrong
+   * @param sizing for new topics. If a topic of the same partitioning exists, its number of
+   *     partitions counts instead
+   * @return the actual numbers of partitions, and the largest record that all topics take
+   * @throws MismatchException if existing topics are wrong, or the user may not create a missing
+   *     one
+   * @throws IllegalStateException if the cluster refuses a topic for another reason
    */
   public Sizing ensure(Admin admin, Sizing sizing) throws InterruptedException {
     Map<Entry, TopicDescription> present = new LinkedHashMap<>();

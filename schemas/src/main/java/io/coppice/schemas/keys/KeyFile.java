@@ -33,7 +33,11 @@ public final class KeyFile {
     return new PemFile(path, content(path)).keyPair();
   }
 
-  /** Reads the key pair. Creates the file if it is missing. */
+  /**
+   * Reads the key pair, or {@linkplain #create creates} it if the file is missing.
+   *
+   * @throws KeyFileException if the file cannot be read or written, or has no Ed25519 key pair
+   */
   public static KeyPair readOrCreate(Path path) {
     return Files.exists(path) ? read(path) : create(path);
   }

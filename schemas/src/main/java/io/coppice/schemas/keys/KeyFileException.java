@@ -12,6 +12,10 @@ public final class KeyFileException extends IllegalArgumentException {
     this(null, message, arguments);
   }
 
+  /**
+   * @param cause may be null
+   * @param message one sentence, a format for {@link String#format} if there are arguments
+   */
   public KeyFileException(Throwable cause, String message, Object... arguments) {
     super(arguments.length == 0 ? message : String.format(Locale.ROOT, message, arguments), cause);
   }

@@ -12,15 +12,16 @@ public final class PublicKeys {
 
   private PublicKeys() {}
 
-  /** Base64 of its X.509 SubjectPublicKeyInfo in DER: 60 characters. */
+  /** Encodes an Ed25519 key as 60 characters: base64 of its X.509 SubjectPublicKeyInfo in DER. */
   public static String base64(PublicKey key) {
     return Base64.getEncoder().encodeToString(key.getEncoded());
   }
 
   /**
-   * The inverse of {@link #base64}.
+   * Decodes a key from the text of {@link #base64}.
    *
-   * @return the key in the form of the log
+   * @return the key in the form of {@link Signatures#encode}
+   * @throws IllegalArgumentException if the text is not an Ed25519 public key
    */
   public static ByteBuffer fromBase64(String text) {
     try {
@@ -36,12 +37,16 @@ public final class PublicKeys {
             .formatted(text));
   }
 
-  /** SHA-256 of its DER form in hexadecimal, to compare keys by telephone. */
+  /** Returns the SHA-256 of a key's DER form as 64 hexadecimal digits, for people to compare. */
   public static String fingerprint(PublicKey key) {
     return fingerprint(Signatures.encode(key));
   }
 
-  /** The same for a key from the log, which is empty if an agent does not sign. */
+  /**
+   * Returns the {@linkplain #fingerprint(PublicKey) fingerprint} of a key from the log.
+   *
+   * @param der empty if an agent does not sign; the result is then {@code none}
+   */
   public static String fingerprint(ByteBuffer der) {
     return !der.hasRemaining()
         ? "none"

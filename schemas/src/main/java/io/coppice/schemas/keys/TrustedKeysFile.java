@@ -28,11 +28,15 @@ public final class TrustedKeysFile {
 
   private TrustedKeysFile() {}
 
+  /** Returns the line {@code AGENT KEY} for open runs, without a line break. */
   public static String line(String agentId, PublicKey key) {
     return agentId + " " + PublicKeys.base64(key);
   }
 
-  /** The line of an agent in private runs. */
+  /**
+   * Returns the line {@code AGENT KEY PARTNER VOUCHER LAST-DAY} for private runs, without a line
+   * break.
+   */
   public static String line(TrustedKey agent) {
     return String.join(
         " ",
@@ -79,15 +83,23 @@ public final class TrustedKeysFile {
     return List.copyOf(keys.values());
   }
 
-  /** Reads only the public keys, by name. */
+  /**
+   * Reads only the public keys, by name and in the form of the log.
+   *
+   * @throws KeyFileException as {@link #read}
+   */
   public static Map<String, ByteBuffer> readKeys(Path file) {
     return read(file).stream()
         .collect(Collectors.toMap(TrustedKey::getAgentId, TrustedKey::getPublicKey));
   }
 
   /**
-   * @param where start of messages
-   * @param content an agent id and a public key, and maybe partner, voucher and its last day
+   * Parses one line. It does not verify the voucher.
+   *
+   * @param where begins the messages, such as {@code "keys.txt, line 3: "}
+   * @param content an agent id and a public key, and maybe partner, voucher and its last day;
+   *     without a comment or surrounding blanks
+   * @throws KeyFileException if a word is missing or malformed
    */
   public static TrustedKey parse(String where, String content) {
     String[] words = content.split("\\s+");
