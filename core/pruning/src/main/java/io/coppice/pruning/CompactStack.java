@@ -37,7 +37,12 @@ public final class CompactStack {
     this.fullActive = full.activeParameters();
   }
 
-  /** Cuts the units that no active weight reads. Some may stay to fill blocks of channels. */
+  /**
+   * Cuts the units that no active weight reads. Some may stay to fill blocks of channels, and every
+   * layer keeps at least one.
+   *
+   * @param mask for the layout of {@code full}
+   */
   public static CompactStack of(LayerStack full, Mask mask) {
     Units units = Units.of(full);
     BitSet kept = units.filled(new UnitMasks(units, full.layout()).active(mask));
@@ -47,7 +52,9 @@ public final class CompactStack {
   /**
    * Cuts the units that no active weight reads, if that makes training faster.
    *
-   * @param density share of active weights that must be reached
+   * @param mask for the layout of {@code full}
+   * @param density the least share of the smaller network's prunable weights that must be active,
+   *     in [0, 1]
    * @return empty if nothing can be cut, or the rest is sparser
    */
   public static Optional<CompactStack> of(LayerStack full, Mask mask, double density) {
@@ -122,7 +129,12 @@ public final class CompactStack {
     return mask;
   }
 
-  /** The parameters that are left of the full network's. */
+  /**
+   * Copies the parameters of the smaller network out of the full one's.
+   *
+   * @param full all parameters, in the full network's layout order
+   * @return a new array in the layout order of {@link #stack}
+   */
   public float[] parameters(float[] full) {
     float[] left = new float[sources.length];
     for (int i = 0; i < left.length; i++) {
@@ -131,7 +143,12 @@ public final class CompactStack {
     return left;
   }
 
-  /** The inverse of {@link #parameters}: writes those that are left into the full network's. */
+  /**
+   * Writes the smaller network's parameters back; the inverse of {@link #parameters}.
+   *
+   * @param left in the layout order of {@link #stack}
+   * @param full changed in place; the parameters of cut units keep their values
+   */
   public void store(float[] left, float[] full) {
     for (int i = 0; i < left.length; i++) {
       full[sources[i]] = left[i];
@@ -139,9 +156,10 @@ public final class CompactStack {
   }
 
   /**
-   * Active values of the full network, 0 for those of cut units.
+   * Returns one value for each active parameter of the full network, 0 for those of cut units.
    *
-   * @param active those of the smaller network, in the order of {@link Mask#gather}
+   * @param active one value for each active parameter of the smaller network, in the order of
+   *     {@link Mask#gather}
    */
   public float[] spread(float[] active) {
     float[] full = new float[fullActive];
@@ -151,7 +169,7 @@ public final class CompactStack {
     return full;
   }
 
-  /** The same for whole numbers. */
+  /** Like {@link #spread(float[])}, for exact sums. */
   public long[] spread(long[] active) {
     long[] full = new long[fullActive];
     for (int i = 0; i < active.length; i++) {

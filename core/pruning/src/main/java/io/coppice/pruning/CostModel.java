@@ -27,12 +27,20 @@ public record CostModel(
     return computationSecondsPerWeight.length;
   }
 
-  /** Seconds per round for one active weight of a prunable layer. */
+  /**
+   * Returns the seconds per round to send and to compute one active weight.
+   *
+   * @param layer index among the prunable layers, from 0
+   */
   public double secondsPerWeight(int layer) {
     return communicationSecondsPerWeight + computationSecondsPerWeight[layer];
   }
 
-  /** Seconds of a round under a mask with these numbers of active weights. */
+  /**
+   * Returns the seconds of one round, including the fixed ones.
+   *
+   * @param activeWeights one count per prunable layer, as from {@code Mask.keptPerLayer}
+   */
   public double roundSeconds(int[] activeWeights) {
     double seconds = fixedSeconds;
     for (int l = 0; l < activeWeights.length; l++) {

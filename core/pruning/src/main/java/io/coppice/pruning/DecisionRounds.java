@@ -14,6 +14,9 @@ public record DecisionRounds(int first, int every, int last) {
   /** No round at all. */
   public static final DecisionRounds NONE = new DecisionRounds(0, 1, -1);
 
+  /**
+   * @throws IllegalArgumentException if {@code first} is negative, or {@code every} is below 1
+   */
   public DecisionRounds {
     checkArgument(
         first >= 0 && every >= 1,
@@ -28,7 +31,7 @@ public record DecisionRounds(int first, int every, int last) {
     return round >= first && round <= last && (round - first) % every == 0;
   }
 
-  /** Number of these rounds. */
+  /** Returns the number of mask decisions; 0 if {@code last} is below {@code first}. */
   public int count() {
     return last < first ? 0 : (last - first) / every + 1;
   }

@@ -23,7 +23,12 @@ public final class Growth {
 
   private Growth() {}
 
-  /** A copy of a model's parameters in which only the pruned weights are 0. */
+  /**
+   * Returns a copy of a model's parameters in which only the pruned weights are 0. Active zeros
+   * become {@link #ACTIVE_ZERO}, and so does the first weight of a layer without active ones.
+   *
+   * @param parameters all parameters, in the order of the mask's layout
+   */
   public static float[] marked(float[] parameters, Mask mask) {
     float[] marked = parameters.clone();
     for (ParameterTensor weight : mask.layout().prunable()) {
@@ -40,9 +45,12 @@ public final class Growth {
   }
 
   /**
-   * Adds silent outputs. They read what any older output reads.
+   * Adds outputs whose weights and biases are 0 or {@link #ACTIVE_ZERO}, so that they start silent.
+   * They read what any older output reads.
    *
-   * @param wider the same tensors, some with more rows
+   * @param parameters {@linkplain #marked marked}, in the order of {@code layout}
+   * @param wider the tensors of {@code layout}, some with more rows
+   * @return a new array in the order of {@code wider}
    */
   public static float[] withClasses(
       float[] parameters, ParameterLayout layout, ParameterLayout wider) {
@@ -64,14 +72,22 @@ public final class Growth {
   }
 
   /**
-   * Puts new units where others were cut. They get ordinary initial weights on both sides, because
-   * units that start silent learn almost nothing.
+   * Puts new units where others were cut: up to 30 % of each group's full size, rounded up to whole
+   * blocks of channels. They get ordinary initial weights on both sides, because units that start
+   * silent learn almost nothing.
+   *
+   * @param parameters {@linkplain #marked marked}, in the network's layout order; not changed
+   * @param seed of the initial weights
+   * @return a new array of marked parameters
    */
   public static float[] withUnits(float[] parameters, Architecture network, long seed) {
     return withUnits(parameters, network, seed, NEW_PERCENT);
   }
 
-  /** Puts new units in the place of all cut ones, so that a later mask can switch them on. */
+  /**
+   * Like {@link #withUnits(float[], Architecture, long)}, but replaces all cut units, so that a
+   * later mask can switch them on.
+   */
   public static float[] withAllUnits(float[] parameters, Architecture network, long seed) {
     return withUnits(parameters, network, seed, 100);
   }

@@ -42,6 +42,7 @@ public final class IterativePruning {
    *
    * @param density in (0, 1]
    * @param prunings at least 1
+   * @throws IllegalArgumentException if the density is out of range
    */
   public static double rate(double density, int prunings) {
     MagnitudePruning.checkDensity(density);

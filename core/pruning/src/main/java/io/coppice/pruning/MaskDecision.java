@@ -22,6 +22,7 @@ import java.util.OptionalDouble;
  */
 public final class MaskDecision {
 
+  /** Why a decision took no further candidate. */
   public enum StopReason {
     /** The next candidate would not have raised the importance per second. */
     THRESHOLD,

@@ -185,6 +185,8 @@ public record MaskDecisionCase(
   }
 
   /**
+   * Decides the new mask for this case.
+   *
    * @throws IllegalArgumentException as {@link MaskDecision#decide}
    */
   public MaskDecision.Result decide() {

@@ -34,9 +34,10 @@ public final class ReconfigurationSchedule {
   }
 
   /**
-   * Fraction of each layer's active weights that a decision offers for removal. Halves every {@code
-   * halfLife} rounds (PruneFL).
+   * Returns the fraction of each layer's active weights that a decision offers for removal: {@code
+   * maxDecrease x 0.5^(round / halfLife)} (PruneFL).
    *
+   * @param round from 0
    * @param maxDecrease the fraction in round 0, in [0, 1)
    * @param halfLife in rounds, above 0
    */

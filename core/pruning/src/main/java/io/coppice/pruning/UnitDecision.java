@@ -80,14 +80,18 @@ public final class UnitDecision {
   }
 
   /**
-   * Decides.
+   * Cuts blocks of units greedily, the least importance per saved cost first. Within a group, the
+   * least important unit goes first; ties go to the higher unit and the later group. No argument is
+   * changed.
    *
    * @param active the units that earlier decisions have left
-   * @param importance by unit
-   * @param costs by layer, the cost of a weight
-   * @param steps by group: the number of units left is a multiple of it
-   * @param maxDecrease largest share of a group's units that may go, but always one step
-   * @param bound the cost to reach
+   * @param importance one value per unit, as from {@link UnitMasks#importance}
+   * @param costs the cost of one weight, for each of {@link Units#layers}; in any unit
+   * @param steps for each of {@link Units#groups}, at least 1: a group that is cut keeps a multiple
+   *     of it, and at least one step
+   * @param maxDecrease largest share of a group's active units that may go, in [0, 1]; one step may
+   *     always go
+   * @param bound the cost to reach, in the unit of {@code costs}
    * @param enough at most the bound; savings below this cost count for nothing
    */
   public static Result decide(
@@ -141,7 +145,11 @@ public final class UnitDecision {
     return new Result(left, network.cost(), true);
   }
 
-  /** The cost of a network with these units. */
+  /**
+   * Returns the cost of all weights between the active units. Biases cost nothing.
+   *
+   * @param costs the cost of one weight, for each of {@link Units#layers}; in any unit
+   */
   public static double cost(Units units, BitSet active, double[] costs) {
     return new UnitDecision(units, costs, active).cost();
   }

@@ -15,10 +15,11 @@ import java.util.stream.IntStream;
 public record UnitMasks(Units units, ParameterLayout layout) {
 
   /**
-   * The importance of every unit: the sum of (w x dw)² over all weights w that read it.
+   * Returns the importance of every unit: the sum of (w x dw)² over all weights w that read it.
    *
-   * @param before the model before a round
-   * @param delta what the round added to it
+   * @param before the model before a round, all parameters in layout order
+   * @param delta what the round added to it, in the same order
+   * @return {@link Units#count} values, each at least 0
    */
   public double[] importance(float[] before, float[] delta) {
     double[] importance = new double[units.count()];
@@ -35,7 +36,10 @@ public record UnitMasks(Units units, ParameterLayout layout) {
     return importance;
   }
 
-  /** The units that any active weight reads, and those that are never cut. */
+  /**
+   * Returns the units that any active weight reads, and those that are never cut. Bit i stands for
+   * unit i.
+   */
   public BitSet active(Mask mask) {
     BitSet active = new BitSet();
     units.groups().stream()
@@ -62,7 +66,10 @@ public record UnitMasks(Units units, ParameterLayout layout) {
         .orElseThrow();
   }
 
-  /** The mask that leaves only the first {@code width} units of each hidden layer. */
+  /**
+   * Returns the mask that leaves only the first {@code width} units of each hidden layer. Narrower
+   * layers, and units that cannot be cut, stay whole.
+   */
   public static Mask ofWidth(LayerStack stack, int width) {
     Units units = Units.of(stack);
     BitSet active = new BitSet();
@@ -74,7 +81,11 @@ public record UnitMasks(Units units, ParameterLayout layout) {
     return new UnitMasks(units, stack.layout()).mask(active);
   }
 
-  /** The mask that cuts all other units. */
+  /**
+   * Returns the mask in which a weight is active if the units that it makes and reads both are.
+   *
+   * @param active bit i for unit i; must include the units that are never cut
+   */
   public Mask mask(BitSet active) {
     List<BitSet> bits = new ArrayList<>();
     for (ParameterTensor tensor : layout.prunable()) {

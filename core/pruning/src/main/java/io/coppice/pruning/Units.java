@@ -62,13 +62,19 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
     /** Runtimes compute channels in blocks of this size. */
     private static final int BLOCK = 8;
 
-    /** What is left of the units should be a multiple of this. */
+    /**
+     * Returns the number of units that should stay or go together: 8 for at least 16 channels,
+     * otherwise 1.
+     */
     public int block() {
       return channels && units.length >= 2 * BLOCK ? BLOCK : 1;
     }
   }
 
-  /** The units of a network. */
+  /**
+   * Finds the units of a network, and numbers them from 0, starting at the input. Inputs and
+   * outputs are in fixed groups.
+   */
   public static Units of(LayerStack stack) {
     Builder builder = new Builder();
     int[] output = builder.chain(stack, builder.input(stack.input().channels()));
@@ -76,12 +82,18 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
     return builder.build();
   }
 
-  /** Whether a layer is one of {@link #layers}. */
+  /**
+   * Whether the layer with this name is a convolution or a linear layer, and so one of {@link
+   * #layers}.
+   */
   public boolean hasWeights(String name) {
     return layers.stream().anyMatch(layer -> layer.name.equals(name));
   }
 
-  /** The unit of every row of a layer's tensors. */
+  /**
+   * Returns the unit of every row of a layer's tensors; null if no layer with parameters has this
+   * name. Do not change the array.
+   */
   public int[] rows(String layer) {
     return rows.get(layer);
   }
