@@ -40,6 +40,10 @@ public record AggregatorConfig(
 
   public static final Duration DEFAULT_COMMIT_INTERVAL = Duration.ofSeconds(1);
 
+  /**
+   * @throws IllegalArgumentException if a number is out of range, or the application id is not a
+   *     valid part of a topic name
+   */
   public AggregatorConfig {
     checkArgument(threads >= 1, "At least 1 thread is needed, not %d.", threads);
     checkArgument(
@@ -57,7 +61,11 @@ public record AggregatorConfig(
     return name.isEmpty() ? "aggregator" : name + "-aggregator";
   }
 
-  /** All topics that aggregators with this application id need. */
+  /**
+   * Returns the log's topics, and the two changelogs of aggregators with this application id.
+   *
+   * @param warnings gets the topic settings that work, but put records at risk
+   */
   public static TopicCatalogue topics(
       String topicPrefix, String applicationId, Consumer<Diagnostic> warnings) {
     return TopicCatalogue.ofAggregator(

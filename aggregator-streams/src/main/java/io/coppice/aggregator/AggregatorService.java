@@ -232,6 +232,11 @@ public final class AggregatorService implements Service {
     clientMetrics.bindTo(meters);
   }
 
+  /**
+   * Is alive until the instance fails for good or is closed. It is ready once it has restored its
+   * share of the work, unless it has a fault or the brokers have been silent for 15 s. Never waits
+   * for them.
+   */
   @Override
   public Health health() {
     KafkaStreams.State state = streams.state();

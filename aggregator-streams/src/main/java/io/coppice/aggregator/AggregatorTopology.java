@@ -48,7 +48,10 @@ public final class AggregatorTopology {
 
   private AggregatorTopology() {}
 
-  /** Adds both parts to an empty topology, and returns it. */
+  /**
+   * Adds both parts to an empty topology, and returns it. Run it with exactly-once processing, or
+   * an update may count twice after a failure.
+   */
   public static Topology build(Topology topology, TaskSetup setup) {
     Deserializer<byte[]> raw = new ByteArrayDeserializer();
     String prefix = setup.prefix();

@@ -17,7 +17,7 @@ import java.util.Optional;
  */
 public record AgentKey(KeyPair pair, Optional<Path> file) {
 
-  /** A key that ends with this process. */
+  /** Wraps a key that no file keeps. An agent with it cannot return to its runs after a restart. */
   public static AgentKey inMemory(KeyPair pair) {
     return new AgentKey(pair, Optional.empty());
   }
@@ -32,7 +32,7 @@ public record AgentKey(KeyPair pair, Optional<Path> file) {
     return new AgentKey(pair, Optional.of(file));
   }
 
-  /** The public key as in the log. */
+  /** Returns the public key as the log has it: X.509 SubjectPublicKeyInfo in DER. */
   public ByteBuffer publicKey() {
     return Signatures.encode(pair.getPublic());
   }

@@ -20,6 +20,10 @@ public final class AgentMetrics {
   private final Meters meters;
   private final Counter failures;
 
+  /**
+   * Registers the meters {@code coppice.agent.*}, tagged with agent and run. The counter of
+   * failures has no run, so all runs of the agent share it.
+   */
   public AgentMetrics(MeterRegistry registry, String agentId, String runId) {
     meters = new Meters(registry, "agent", agentId, "run", runId);
     failures =

@@ -16,6 +16,10 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
   private final RunDefinition run;
   private final AgentMetrics metrics;
 
+  /**
+   * Prepares the thread; {@link #start} starts it. Each attempt gets a new {@link EdgeAgent} with
+   * these arguments.
+   */
   public AgentRunner(
       EventLog log,
       RunDefinition run,
@@ -38,7 +42,7 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
     return run;
   }
 
-  /** What the agent is doing now. */
+  /** Returns the phase of the current attempt; {@code WAITING_FOR_RUN} if there is none. */
   public EdgeAgent.Phase phase() {
     return current().map(EdgeAgent::phase).orElse(EdgeAgent.Phase.WAITING_FOR_RUN);
   }
@@ -61,7 +65,7 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
     return current().filter(_ -> isRefused()).flatMap(EdgeAgent::refused);
   }
 
-  /** Attempts that failed so far. */
+  /** Returns how many attempts have failed so far, in all runs of this agent. */
   public int failures() {
     return (int) metrics.failures().count();
   }

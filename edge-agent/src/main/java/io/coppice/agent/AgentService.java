@@ -49,9 +49,12 @@ public final class AgentService extends RunService {
   private Instant checked = Instant.now();
 
   /**
+   * Prepares the agent; {@link #start} begins to look for runs.
+   *
    * @param wanted ids of the runs, which need not exist yet; empty for all
    * @param workload asked whenever the agent joins a run
    * @param device shared by the runs
+   * @param registry gets the meters {@code coppice.agent.*}
    */
   public AgentService(
       EventLog log,
@@ -141,7 +144,8 @@ public final class AgentService extends RunService {
   }
 
   /**
-   * Joins unfinished runs again, as after a crash, because the data have changed.
+   * Joins unfinished runs again, as after a crash, because the data have changed. Returns at once;
+   * the service's thread does the work.
    *
    * @param upToDate ids of runs that have the new data already
    */
@@ -151,7 +155,10 @@ public final class AgentService extends RunService {
             runner.phase() != EdgeAgent.Phase.FINISHED && !upToDate.contains(runner.run().id()));
   }
 
-  /** Checks again the runs that the agent has not joined, because its owner has answered. */
+  /**
+   * Checks the refused and waiting runs again, because the owner has answered. Returns at once; the
+   * service's thread does the work.
+   */
   public void reconsider() {
     restarts.add(runner -> runner.isRefused() || runner.phase() == EdgeAgent.Phase.WAITING_FOR_RUN);
   }
@@ -176,7 +183,10 @@ public final class AgentService extends RunService {
     }
   }
 
-  /** What the agent is doing, by run id. */
+  /**
+   * Returns a snapshot of the agent's phase in each run, by run id. A wanted run that does not
+   * exist yet is {@code WAITING_FOR_RUN}.
+   */
   public SortedMap<String, EdgeAgent.Phase> phases() {
     SortedMap<String, EdgeAgent.Phase> phases = new TreeMap<>();
     wanted.forEach(run -> phases.put(run, EdgeAgent.Phase.WAITING_FOR_RUN));

@@ -32,16 +32,21 @@ public record DeviceLink(double bytesPerSecond, boolean isLimited) {
   private static final long STOP_CHECK_NANOS = 100_000_000;
 
   /**
-   * A link whose speed is known.
+   * Describes a link whose speed only enters the cost model. Transfers are not slowed down.
    *
-   * @param speed such as 512kbit or 1.5mbit, per second
-   * @throws IllegalArgumentException if it is not a speed
+   * @param speed such as 512kbit, 1.5mbit or 1gbit, per second; a kbit is 1000 bits
+   * @throws IllegalArgumentException if it is not a speed above 0
    */
   public static DeviceLink ofSpeed(String speed) {
     return new DeviceLink(parse(speed), false);
   }
 
-  /** A link on which every transfer takes as long as at the given speed. */
+  /**
+   * Simulates a link on which every transfer takes as long as at the given speed.
+   *
+   * @param speed as for {@link #ofSpeed}
+   * @throws IllegalArgumentException if it is not a speed above 0
+   */
   public static DeviceLink limited(String speed) {
     return new DeviceLink(parse(speed), true);
   }

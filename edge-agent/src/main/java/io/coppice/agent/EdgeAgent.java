@@ -144,6 +144,12 @@ public final class EdgeAgent extends RestartingWorker.Work {
   /** Bytes that the link has carried. */
   private long carried;
 
+  /**
+   * Prepares one attempt to take part. Nothing is read or written before {@link #run}.
+   *
+   * @param workload provides the samples, and computes the updates
+   * @param device shared with the other agents and runs of this process
+   */
   public EdgeAgent(
       EventLog log,
       RunDefinition run,
@@ -170,7 +176,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
             .build();
   }
 
-  /** What the agent is doing now. */
+  /** Returns what the agent is doing now. Any thread may ask. */
   public Phase phase() {
     return phase;
   }
@@ -195,6 +201,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
     return Optional.ofNullable(refusal);
   }
 
+  /**
+   * Takes part in the calling thread, until the run ends or the agent is stopped. A refusal does
+   * not throw, but shows in {@link #refusal}. After any exception, continue with a new agent.
+   */
   @Override
   public void run() {
     try (RunContext _ = RunContext.of(run.id())) {

@@ -60,7 +60,10 @@ public final class RunMemory {
     CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS).execute(() -> keepHeapNear(next));
   }
 
-  /** What a run needs at its peak, while its network is dense. docs/operations.md has the rule. */
+  /**
+   * Estimates the heap that an agent needs for a run at its peak, in MiB, while the network is
+   * dense. The samples are not included. docs/operations.md has the rule.
+   */
   public static long megabytes(RunDefinition run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
     // Sums take one sample at a time, but there may be more of them than parameters.
@@ -117,7 +120,7 @@ public final class RunMemory {
     return need != null && need + taken() <= room && refused.remove(run.id(), need);
   }
 
-  /** Megabytes of the open runs, by id. */
+  /** Returns a snapshot of the {@link #megabytes} that each open run has reserved, by run id. */
   public synchronized Map<String, Long> open() {
     return Map.copyOf(open);
   }

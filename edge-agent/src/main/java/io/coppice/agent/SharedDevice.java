@@ -59,6 +59,8 @@ public final class SharedDevice implements Device {
   private volatile long lastUse = System.nanoTime();
 
   /**
+   * Creates a device whose runs may reserve the whole heap.
+   *
    * @param places agents that may compute at the same time, at least 1
    */
   public SharedDevice(int places) {
@@ -66,14 +68,18 @@ public final class SharedDevice implements Device {
   }
 
   /**
-   * @param freeHeap bytes that all runs together may take
+   * @param places agents that may compute at the same time, at least 1
+   * @param freeHeap bytes that all runs together may take; asked while no run is open
    */
   public SharedDevice(int places, LongSupplier freeHeap) {
     this.places = new Semaphore(places, true);
     this.memory = new RunMemory(freeHeap);
   }
 
-  /** The device of an agent that has its process to itself, and so may keep the heap small. */
+  /**
+   * Creates the device of an agent that has its process to itself. From then on, it forces a
+   * garbage collection whenever the heap has clearly grown, so call it only once.
+   */
   public static SharedDevice forOneAgent() {
     RunMemory.keepHeapNear(Runtime.getRuntime().totalMemory());
     return new SharedDevice(1, RunMemory::freeHeap).warmingUp();
@@ -93,12 +99,12 @@ public final class SharedDevice implements Device {
     return this;
   }
 
-  /** What the open runs need. */
+  /** Returns the account of the heap that this device's open runs have reserved. */
   public RunMemory memory() {
     return memory;
   }
 
-  /** As many places as there are processors. */
+  /** Creates a device for many agents in one process. One of them may compute on each processor. */
   public static SharedDevice forThisMachine() {
     return new SharedDevice(Runtime.getRuntime().availableProcessors());
   }
@@ -124,7 +130,7 @@ public final class SharedDevice implements Device {
     used.complete(null);
   }
 
-  /** Whether no run has needed the device lately. */
+  /** Whether a place is free, and no computation has ended in the last three seconds. */
   public boolean isIdle() {
     return places.availablePermits() > 0 && System.nanoTime() - lastUse > REST.toNanos();
   }
@@ -162,7 +168,6 @@ public final class SharedDevice implements Device {
   /**
    * What the training of a round costs on this device. It is measured once.
    *
-   * @param withImportance whether the round computes importance
    * @param cancelled asked while it is measured
    * @throws InterruptedException if the thread was interrupted, or it was cancelled
    */

@@ -3,6 +3,7 @@ package io.coppice.agent;
 import io.coppice.consent.PartnerData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.model.FoldedRound;
@@ -12,13 +13,14 @@ import java.util.function.Consumer;
 /** What computes for an agent: Coppice's own layers, or a network that the owner brings. */
 public interface Workload {
 
-  /** Computes with Coppice's own layers. */
+  /** Returns the workload that trains Coppice's own layers on a partner's data. */
   static Workload of(PartnerData data) {
     return new BuiltInWorkload(data);
   }
 
   /**
-   * Looks at the definition only.
+   * Checks that this workload can compute the run's network. It must not look at the samples,
+   * because the operator sees a refusal.
    *
    * @throws RefusedException if it cannot compute such a run
    */
@@ -34,15 +36,20 @@ public interface Workload {
 
   /** The samples of one run, and what computes on them. Used by one thread. */
   interface Prepared extends AutoCloseable {
+    /** Returns the number of training samples, without the hold-out. Only open runs publish it. */
     int sampleCount();
 
     /** Whether a measurement of Coppice's own layers tells what a round costs. */
     boolean isMeasurable();
 
-    /** The caller closes it. */
+    /** Creates what computes the update of each round. The caller closes it. */
     ClientWork work();
 
-    /** Tests the model after a round on the agent's test data, if it has any. */
+    /**
+     * Tests the model after a round on the agent's hold-out.
+     *
+     * @param publish gets the result in this thread; is not called without a hold-out
+     */
     void evaluate(FoldedRound round, Consumer<RoundEvaluated> publish);
 
     @Override

@@ -29,12 +29,15 @@ public final class RoundMeters implements AutoCloseable {
     this.definitions = definitions;
   }
 
-  /** The task has found a run in its store, after a restart or a move. */
+  /**
+   * Shows a run that the task has found in its store, after a restart or a move. A finished run
+   * stays hidden.
+   */
   public void found(String runId, RunProgress progress) {
     telemetry.quietly(() -> runInProgress(runId, progress).ifPresent(run -> run.found(progress)));
   }
 
-  /** A run has made progress. */
+  /** Updates the gauges of a run and its round, and counts the newly admitted updates. */
   public void progressed(String runId, RunProgress progress) {
     telemetry.quietly(
         () ->
@@ -43,9 +46,10 @@ public final class RoundMeters implements AutoCloseable {
   }
 
   /**
-   * An entry was written to a ledger.
+   * Counts a ledger entry that reopens or closes a round, or rejects an update. A close also
+   * records the round's duration.
    *
-   * @param at timestamp of its cause, in milliseconds
+   * @param at timestamp of the entry's cause, in milliseconds since the epoch
    */
   public void written(LedgerEntry entry, long at) {
     telemetry.quietly(
@@ -53,15 +57,15 @@ public final class RoundMeters implements AutoCloseable {
   }
 
   /**
-   * The last closed round has all its aggregates.
+   * Records the time from the close of the last round to its last aggregate.
    *
-   * @param at timestamp of the last report, in milliseconds
+   * @param at timestamp of the last partition's report, in milliseconds since the epoch
    */
   public void aggregated(String runId, long at) {
     telemetry.quietly(() -> run(runId).ifPresent(run -> run.aggregated(at)));
   }
 
-  /** Removes the metrics of runs that finished some time ago. */
+  /** Removes the metrics of runs that finished more than 15 minutes ago. */
   public void forgetFinishedRuns() {
     long before = telemetry.now() - SHOWN_AFTER_END.toNanos();
     runs.values()

@@ -54,7 +54,11 @@ public final class ShardMeters implements AutoCloseable {
     }
   }
 
-  /** A shard was added to a round. */
+  /**
+   * Counts an accepted shard of an update.
+   *
+   * @param bytes the size of the record's whole value
+   */
   public void taken(String runId, long bytes) {
     telemetry.quietly(
         () -> {
@@ -64,11 +68,21 @@ public final class ShardMeters implements AutoCloseable {
         });
   }
 
-  /** A shard of an aggregate was written. */
+  /**
+   * Counts a shard of an aggregate.
+   *
+   * @param bytes the size of its encoded values, without the other fields
+   */
   public void written(String runId, long bytes) {
     telemetry.quietly(() -> run(runId).aggregateBytes.increment((double) bytes));
   }
 
+  /**
+   * Sets the gauges for this partition's memory.
+   *
+   * @param rounds the open rounds of all runs
+   * @param values the numbers in all their sums, 8 bytes each
+   */
   public void onHeap(int rounds, long values) {
     telemetry.quietly(
         () -> {
@@ -78,6 +92,7 @@ public final class ShardMeters implements AutoCloseable {
         });
   }
 
+  /** Counts one pass in which records of {@code updates} were read again, and its duration. */
   public void reread(Cause cause, long records, long nanos) {
     telemetry.quietly(
         () -> {
@@ -94,11 +109,12 @@ public final class ShardMeters implements AutoCloseable {
     telemetry.fault(key(runId, round), sentence);
   }
 
+  /** Takes back the fault of {@link #cannotClose} for this round, if there is one. */
   public void closed(String runId, int round) {
     telemetry.resolved(key(runId, round));
   }
 
-  /** Removes the metrics of idle runs. */
+  /** Removes the metrics of runs that have had no shard here for an hour. */
   public void forgetIdleRuns() {
     long since = telemetry.now() - IDLE.toNanos();
     runs.values()

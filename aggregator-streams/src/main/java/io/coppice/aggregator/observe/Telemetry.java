@@ -47,6 +47,7 @@ public final class Telemetry {
   private volatile String failure;
   private final AtomicBoolean broken = new AtomicBoolean();
 
+  /** Registers the meters of one aggregator instance. All its threads share this object. */
   public Telemetry(MeterRegistry registry) {
     this.registry = registry;
     this.meters = new Meters(registry);
@@ -63,7 +64,12 @@ public final class Telemetry {
         () -> faults().size());
   }
 
-  /** Publishes whether the instance does its share of the work. */
+  /**
+   * Registers the gauges that show whether the instance does its share of the work.
+   *
+   * @param running asked at every scrape
+   * @param shardPartitions of all instances together
+   */
   public void instance(BooleanSupplier running, int shardPartitions) {
     meters.gauge(
         "coppice.aggregator.running",
@@ -76,19 +82,22 @@ public final class Telemetry {
   }
 
   /**
-   * Metrics of one round coordinator task.
+   * Creates the metrics of one round coordinator task, which must close them.
    *
-   * @param definitions finds a run's definition
+   * @param definitions finds a run's definition by its id
    */
   public RoundMeters rounds(Function<String, Optional<TrainingRun>> definitions) {
     return new RoundMeters(this, definitions);
   }
 
-  /** Metrics of the shard aggregator's task for one partition. */
+  /**
+   * Creates the metrics of the shard aggregator's task for one partition, which must close them.
+   */
   public ShardMeters shards(int partition) {
     return new ShardMeters(this, partition);
   }
 
+  /** Counts an unusable record of an input topic in {@code coppice.records.rejected}. */
   public void recordRejected(Topic topic, RejectReason reason) {
     quietly(
         () ->
@@ -103,15 +112,16 @@ public final class Telemetry {
                 .increment());
   }
 
-  /** A task has rebuilt its state from the log. */
+  /** Counts a task that has rebuilt its state from the log. */
   public void rebuilt() {
     rebuilds.increment();
   }
 
   /**
-   * Runs a task's work. If it fails, the instance is stuck until work at the same place succeeds.
+   * Runs a task's work, and rethrows its exception. After a failure, the pauses of {@link
+   * #threadFailed} grow until work at the same place succeeds.
    *
-   * @param place such as the position of a record
+   * @param place such as the position of a record; only asked after a failure
    */
   public void watch(Supplier<String> place, Runnable work) {
     try {
@@ -134,7 +144,10 @@ public final class Telemetry {
     return backoff.nextPause();
   }
 
-  /** All faults, one sentence each. */
+  /**
+   * Returns one sentence for a failure that is being retried, and one for each round that cannot
+   * close. Empty if all is well.
+   */
   public List<String> faults() {
     Stream<String> stuck = Stream.ofNullable(backoff.isFailing() ? failure : null);
     return Stream.concat(stuck, faults.values().stream()).toList();

@@ -47,6 +47,8 @@ public final class InputRecords {
   private InputRecords() {}
 
   /**
+   * Decodes the value of an input record. It never returns null.
+   *
    * @throws UnusableRecordException if there is no value, or it does not match the topic's schema
    * @throws io.coppice.schemas.SchemaRegistry.RegistryException if the registry does not answer,
    *     which is not the record's fault
@@ -68,6 +70,9 @@ public final class InputRecords {
   /**
    * The entry for {@code rejects}. It omits a payload that may not fit into the topic; topic and
    * offset still lead to it.
+   *
+   * @param topic the input's full name
+   * @param value the rejected record's value; may be null
    */
   public static RejectedRecord rejected(
       String topic, int partition, long offset, Fault fault, byte[] value) {
@@ -81,7 +86,7 @@ public final class InputRecords {
         fits ? ByteBuffer.wrap(value) : ByteBuffer.allocate(0));
   }
 
-  /** Cuts the text of a fault, which may quote megabytes of the record. */
+  /** Cuts the text of a fault to 500 characters, because it may quote megabytes of the record. */
   public static String shortened(String detail) {
     return detail.length() <= MAX_DETAIL_CHARS ? detail : detail.substring(0, MAX_DETAIL_CHARS);
   }

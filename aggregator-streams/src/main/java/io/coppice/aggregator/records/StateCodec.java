@@ -45,11 +45,19 @@ public final class StateCodec {
 
   private StateCodec() {}
 
+  /**
+   * Creates a decoder for entries of a class that Avro has generated. It reads only the current
+   * schema, see {@link #FORMAT}.
+   */
   public static <T> BinaryMessageDecoder<T> decoder(Class<T> type) {
     SpecificData model = SpecificData.getForClass(type);
     return new BinaryMessageDecoder<>(model, model.getSchema(type));
   }
 
+  /**
+   * Encodes an entry: two marker bytes, the schema's 8-byte fingerprint, and Avro's binary
+   * encoding.
+   */
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
     try {
       return Buffers.toArray(encoder.encode(entry));
@@ -58,7 +66,12 @@ public final class StateCodec {
     }
   }
 
-  /** Returns null if there is no entry. */
+  /**
+   * Decodes what {@link #encode} has written.
+   *
+   * @param bytes null if the store has no such entry; the result is then null, too
+   * @throws org.apache.avro.AvroRuntimeException if the bytes were written with another schema
+   */
   public static <T extends SpecificRecord> T decode(BinaryMessageDecoder<T> decoder, byte[] bytes) {
     try {
       return bytes == null ? null : decoder.decode(bytes);

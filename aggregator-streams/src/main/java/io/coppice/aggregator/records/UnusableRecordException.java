@@ -15,6 +15,7 @@ public final class UnusableRecordException extends Exception {
     this.fault = fault;
   }
 
+  /** Turns the result of a check into an exception; does nothing if it is empty. */
   public static void throwIf(Optional<Fault> fault) throws UnusableRecordException {
     if (fault.isPresent()) {
       throw new UnusableRecordException(fault.get());
@@ -25,6 +26,11 @@ public final class UnusableRecordException extends Exception {
     return fault;
   }
 
+  /**
+   * Creates the exception for the caller to throw.
+   *
+   * @param detail one sentence for the topic {@code rejects}, as a format for {@link String#format}
+   */
   public static UnusableRecordException unusable(
       RejectReason reason, String detail, Object... arguments) {
     return new UnusableRecordException(Fault.of(reason, detail, arguments));

@@ -120,6 +120,10 @@ public final class RoundCoordinator extends TaskProcessor {
   private RunStore runStore;
   private RoundMeters meters;
 
+  /**
+   * Creates the processor for one partition of the topics by run. The topology must give it the
+   * store {@link #STORE} and the sinks that this class names.
+   */
   public RoundCoordinator(TaskSetup setup) {
     super(setup, STORE, REJECTS, WAKE_UPS, InputRecords.BY_RUN, List.of(Topic.ROUNDS));
   }

@@ -121,8 +121,11 @@ public final class ShardAggregator extends TaskProcessor {
   private record WrittenAggregate(RoundId round, ShardId shard, ByteBuffer digest, boolean isOwn) {}
 
   /**
-   * @param room maximum number of values in a task's sums; further rounds are summed when they
-   *     close
+   * Creates the processor for one partition of the topics by shard. The topology must give it the
+   * store {@link #STORE} and the sinks that this class names.
+   *
+   * @param room maximum number of values in a task's sums, 8 bytes each; further shards are summed
+   *     when their round closes
    */
   public ShardAggregator(TaskSetup setup, long room) {
     super(

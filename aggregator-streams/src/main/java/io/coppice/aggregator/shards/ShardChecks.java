@@ -52,7 +52,10 @@ public final class ShardChecks {
 
   private ShardChecks() {}
 
-  /** Checks run id, agent id and submission. Without them, there is nobody to report to. */
+  /**
+   * Checks that run id and agent id are valid names, and that the submission's digest has 32 bytes.
+   * Without them, there is nobody to report to.
+   */
   public static Optional<Fault> sender(UpdateShard shard) {
     Optional<Fault> name =
         Fault.ofName("Run id", shard.getRunId())
@@ -87,7 +90,11 @@ public final class ShardChecks {
     return Optional.empty();
   }
 
-  /** Checks the key, because readers of one run filter by key. */
+  /**
+   * Checks that the key is that of {@link LogKeys#shard}, because readers of one run filter by key.
+   *
+   * @param key in UTF-8; null is a fault
+   */
   public static Optional<Fault> key(UpdateShard shard, byte[] key) {
     String due = LogKeys.shard(shard.getRunId(), shard.getKind(), shard.getShard());
     return Arrays.equals(due.getBytes(UTF_8), key)
@@ -165,9 +172,9 @@ public final class ShardChecks {
   }
 
   /**
-   * Checks that the values are finite.
+   * Checks that no value is NaN or infinite. The fault names the first such value.
    *
-   * @param values those of the shard
+   * @param values must have read this shard
    */
   public static Optional<Fault> values(UpdateShard shard, ShardValues values) {
     OptionalInt wrong = values.notFinite();

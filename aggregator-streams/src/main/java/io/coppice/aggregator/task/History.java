@@ -23,8 +23,10 @@ public interface History extends AutoCloseable {
    */
   record Offsets(String topicId, long start, long stable, long end, long committed) {}
 
+  /** Asks the brokers for the present offsets of one partition number in each of these topics. */
   Map<Topic, Offsets> offsets(Collection<Topic> topics, int partition);
 
+  /** Asks the brokers for the present offsets of one partition. */
   default Offsets offsets(Topic topic, int partition) {
     return offsets(List.of(topic), partition).get(topic);
   }
@@ -43,7 +45,12 @@ public interface History extends AutoCloseable {
    */
   Stream<RawRecord> read(Topic topic, int partition, long from, long to);
 
-  /** Reads the committed records from the first one that is not older than a time. */
+  /**
+   * Reads the committed records from the first one that is not older than a time, up to the present
+   * stable offset. The stream is lazy.
+   *
+   * @param timestamp milliseconds since the epoch, at least 0
+   */
   default Stream<RawRecord> readSince(Topic topic, int partition, long timestamp) {
     long stable = offsets(topic, partition).stable();
     return read(topic, partition, offsetAt(topic, partition, timestamp), stable);

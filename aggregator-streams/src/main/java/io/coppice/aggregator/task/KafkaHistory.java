@@ -52,7 +52,10 @@ public final class KafkaHistory implements History {
   private Consumer<byte[], byte[]> consumer;
 
   /**
-   * @param admin stays open
+   * Creates a reader for one task. Not thread-safe.
+   *
+   * @param admin shared with other tasks; {@link #close} leaves it open
+   * @param applicationId the consumer group whose offsets it reports
    * @param store name of a state store, whose changelogs reveal other application ids
    */
   public KafkaHistory(ClusterConfig cluster, Admin admin, String applicationId, String store) {

@@ -48,12 +48,19 @@ public final class Ledgers {
   private boolean isNumbered;
   private long latest;
 
+  /** Starts without runs; {@link #read} adds them. Not thread-safe. */
   public Ledgers(LogSerdes serdes, Listener listener) {
     this.serdes = serdes;
     this.listener = listener;
   }
 
-  /** Adds the runs of one partition of the topics by run. */
+  /**
+   * Replays the ledgers in one partition of the topics by run, up to its stable offset. A run with
+   * an invalid entry from a coordinator becomes {@link #unreadable}.
+   *
+   * @throws org.apache.kafka.common.KafkaException if the brokers fail
+   * @throws RegistryException if the registry does not answer
+   */
   public void read(History history, int partition) {
     // The end comes first, so that the definitions of all these entries are found.
     long end = history.offsets(Topic.ROUNDS, partition).stable();
@@ -65,7 +72,7 @@ public final class Ledgers {
     }
   }
 
-  /** The runs that the ledgers have accepted, by id. */
+  /** Returns the accepted runs by id, without the unreadable ones. The map is not a copy. */
   public Map<String, RunState> runs() {
     return runs;
   }
@@ -75,7 +82,10 @@ public final class Ledgers {
     return unreadable;
   }
 
-  /** The timestamp of the newest entry, or 0. Runs that are accepted later are newer. */
+  /**
+   * Returns the timestamp of the newest entry in milliseconds since the epoch, or 0. Runs that are
+   * accepted later are newer.
+   */
   public long latest() {
     return latest;
   }

@@ -35,7 +35,7 @@ public record RawRecord(
     return text.matches("\\d{1,18}") ? OptionalLong.of(Long.parseLong(text)) : OptionalLong.empty();
   }
 
-  /** The text of the first header with this name. */
+  /** Returns the first header with this name and a value, as ASCII text; empty if there is none. */
   public Optional<String> header(String name) {
     return StreamSupport.stream(headers.spliterator(), false)
         .filter(header -> header.key().equals(name) && header.value() != null)

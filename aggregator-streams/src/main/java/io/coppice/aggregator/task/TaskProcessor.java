@@ -151,6 +151,13 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   /** Handles a new record, inside {@link #attempt}. */
   protected abstract void handle(RawRecord record);
 
+  /**
+   * Restores the task. If the store is lost or outdated, this rebuilds it from the log, which may
+   * take minutes.
+   *
+   * @throws KafkaException if the brokers fail, or aggregators with another application id work on
+   *     this log
+   */
   @Override
   public final void init(ProcessorContext<byte[], SpecificRecord> context) {
     // After a failure, Streams may take the same processor again.
@@ -284,6 +291,10 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     return position.getInputs().get(topic.suffix());
   }
 
+  /**
+   * Handles an input record, unless it was handled before. Its changes of the store and its output
+   * go into the open transaction. An invalid record goes to {@code rejects}, and does not throw.
+   */
   @Override
   public final void process(Record<byte[], byte[]> message) {
     RecordMetadata origin = context.recordMetadata().orElseThrow();

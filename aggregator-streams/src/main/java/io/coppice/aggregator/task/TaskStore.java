@@ -24,23 +24,32 @@ public final class TaskStore {
   /** Null unless the store is being rebuilt. */
   private SortedMap<String, byte[]> draft;
 
+  /** Wraps the store of Kafka Streams. Nothing else may write to it. Not thread-safe. */
   public TaskStore(KeyValueStore<String, byte[]> store) {
     this.store = store;
   }
 
-  /** Returns null if there is no such entry. */
+  /**
+   * Returns an entry's value, including the changes of the current record; null if there is none.
+   */
   public byte[] get(String key) {
     return changes.containsKey(key)
         ? changes.get(key)
         : isDraft() ? draft.get(key) : store.get(key);
   }
 
-  /** A null value deletes the entry. */
+  /**
+   * Sets an entry, or deletes it if the value is null. The change is undone if the handling of the
+   * current record fails unexpectedly.
+   */
   public void put(String key, byte[] value) {
     changes.put(key, value);
   }
 
-  /** Returns a copy of all entries whose keys start with a prefix. */
+  /**
+   * Returns a copy of all entries whose keys start with a prefix, including the changes of the
+   * current record.
+   */
   public SortedMap<String, byte[]> scan(String prefix) {
     SortedMap<String, byte[]> found = new TreeMap<>();
     if (isDraft()) {

@@ -43,10 +43,13 @@ public final class PruningService extends RunService {
 
   /** Held-out data for runs that are evaluated centrally. */
   public interface TestData {
-    /** Reads those of a run; empty if this instance does not evaluate it. */
+    /**
+     * Returns the reader of a run's test data, which the evaluator preprocesses; empty if this
+     * instance does not evaluate the run.
+     */
     Optional<Supplier<Dataset>> of(RunDefinition run);
 
-    /** The same data, or none, for all runs. */
+    /** Gives every run this test set. Without one, no run is evaluated. */
     static TestData always(Optional<Dataset> test) {
       return run -> test.map(data -> () -> data);
     }
@@ -61,8 +64,11 @@ public final class PruningService extends RunService {
   private volatile boolean ready;
 
   /**
+   * Prepares an instance; {@link #start} joins the consumer group.
+   *
    * @param instanceId names this instance for static group membership, so that it gets its runs
    *     back at once after a restart; empty for a dynamic member
+   * @param registry gets the meters of masks, rounds and evaluations
    */
   public PruningService(
       EventLog log, Optional<String> instanceId, TestData testData, MeterRegistry registry) {
@@ -72,6 +78,9 @@ public final class PruningService extends RunService {
     this.metrics = new PruningMetrics(registry);
   }
 
+  /**
+   * Is ready once the group has assigned this instance its runs, and as long as no work is failing.
+   */
   @Override
   public Health health() {
     return new Health(true, ready && faults().isEmpty(), super.health().details(), faults());
