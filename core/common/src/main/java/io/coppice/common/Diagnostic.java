@@ -38,7 +38,13 @@ public record Diagnostic(
     items = List.copyOf(items);
   }
 
-  /** A warning. The message is formatted only if there are arguments. */
+  /**
+   * Creates a warning without items or remedy.
+   *
+   * @param code names the kind for programs, such as {@code target-leakage}
+   * @param format for {@link String#format} in the root locale; taken literally if there are no
+   *     arguments
+   */
   public static Diagnostic warning(String code, String format, Object... arguments) {
     return new Diagnostic(
         Severity.WARNING,
@@ -48,7 +54,9 @@ public record Diagnostic(
         Optional.empty());
   }
 
-  /** A note. The message is formatted only if there are arguments. */
+  /**
+   * Creates a note, whose code is {@code info}. The message is formatted as in {@link #warning}.
+   */
   public static Diagnostic info(String format, Object... arguments) {
     return new Diagnostic(
         Severity.INFO,
@@ -58,13 +66,16 @@ public record Diagnostic(
         Optional.empty());
   }
 
-  /** A warning if the finding is serious, and otherwise a note. */
+  /**
+   * Creates a {@link #warning} if the finding is serious, and otherwise an {@link #info}, which
+   * drops the code.
+   */
   public static Diagnostic warningOrInfo(
       boolean isSerious, String code, String format, Object... arguments) {
     return isSerious ? warning(code, format, arguments) : info(format, arguments);
   }
 
-  /** A copy with further items, each once. */
+  /** Returns a copy with further items at the end. Duplicates are dropped. */
   public Diagnostic withItems(Collection<String> more) {
     return new Diagnostic(
         severity,
@@ -74,13 +85,19 @@ public record Diagnostic(
         remedy);
   }
 
-  /** A copy that ends with advice. */
+  /**
+   * Returns a copy with this advice instead of any earlier one. It is formatted as in {@link
+   * #warning}.
+   */
   public Diagnostic withRemedy(String format, Object... arguments) {
     return new Diagnostic(
         severity, code, message, items, Optional.of(Preconditions.format(format, arguments)));
   }
 
-  /** A copy whose message starts with its subject, such as a run. */
+  /**
+   * Returns a copy whose message starts with a subject and a colon, such as {@code "Run heart-1:
+   * "}.
+   */
   public Diagnostic about(String subject) {
     return new Diagnostic(severity, code, subject + ": " + message, items, remedy);
   }
@@ -89,7 +106,7 @@ public record Diagnostic(
     return severity == Severity.WARNING;
   }
 
-  /** The message with its first items, and the remedy. */
+  /** Returns the message for people, followed by the remedy. A long list of items is shortened. */
   public String text() {
     return (items.isEmpty()
             ? message
@@ -109,7 +126,9 @@ public record Diagnostic(
     return json;
   }
 
-  /** The line for a terminal or a log file. */
+  /**
+   * Returns the {@link #text} for a terminal or a log file, after {@code "Warning: "} if it is one.
+   */
   @Override
   public String toString() {
     return isWarning() ? "Warning: " + text() : text();

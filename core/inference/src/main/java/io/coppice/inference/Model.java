@@ -115,12 +115,17 @@ public final class Model implements AutoCloseable {
     return thresholds;
   }
 
-  /** The columns that each row must have; empty unless the model takes a table. */
+  /**
+   * Returns the names of the columns that each row must have; empty unless the model takes a table.
+   */
   public List<String> columns() {
     return model.data().columns().stream().map(Feature::name).toList();
   }
 
-  /** The successive rows that make one sample: 1, more for a time series, or 0 without a table. */
+  /**
+   * Returns the number of successive rows that make one sample: 1, more for a time series, or 0
+   * without a table.
+   */
   public int window() {
     return window;
   }
@@ -130,6 +135,7 @@ public final class Model implements AutoCloseable {
    *
    * @param row numbers, booleans or strings by column, unscaled and in the units of the training
    *     data. Null, NaN and "" are missing values. Further columns are ignored
+   * @return no answer, only a warning, if all values are missing
    * @throws DataFormatException if a column is absent, or the model takes no single rows
    */
   public Prediction predict(Map<String, ? extends @Nullable Object> row) {
@@ -191,7 +197,12 @@ public final class Model implements AutoCloseable {
     return ofPixels(model.imageInput().read("This file", image, region, namesObjects()), true);
   }
 
-  /** The same for a frame of a video. */
+  /**
+   * Predicts a region of a video frame, as {@link #predict(byte[], Box)} does for a photo.
+   *
+   * @param region in pixels of the frame
+   * @throws DataFormatException if the model takes no images, or the region is not inside the frame
+   */
   public Prediction predict(Frame frame, Box region) {
     return ofPixels(model.imageInput().read(frame, region, namesObjects()), true);
   }
@@ -289,6 +300,7 @@ public final class Model implements AutoCloseable {
     return isKnown ? answer : answer.warning(Prediction.UNLIKE);
   }
 
+  /** Frees the model's buffers, after any computation that is running. Further calls do nothing. */
   @Override
   public synchronized void close() {
     if (!isClosed) {

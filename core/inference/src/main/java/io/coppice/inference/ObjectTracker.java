@@ -56,6 +56,8 @@ public final class ObjectTracker {
   }
 
   /**
+   * Creates a tracker that has seen no frame yet.
+   *
    * @param model names the objects; the caller closes it
    * @throws DataFormatException unless it takes images and predicts classes
    */
@@ -90,8 +92,10 @@ public final class ObjectTracker {
   /**
    * Takes the next frame. The first one is taken for the background, also after a change of size.
    *
-   * @param millis the frame's time, from any start
-   * @return the objects in this frame, and those that have just left
+   * @param millis the frame's time in milliseconds, from any start
+   * @return the objects in this frame, and those that have just left. A fast object may appear and
+   *     leave in the same list
+   * @throws IllegalStateException if the model is needed, but closed
    */
   public List<TrackedObject> next(Frame frame, long millis) {
     List<TrackedObject> objects = new ArrayList<>();
@@ -141,6 +145,9 @@ public final class ObjectTracker {
   /**
    * Lets all objects leave, and forgets the background. Call it when the video ends or breaks off.
    * Frames may follow, and tracks then get new numbers.
+   *
+   * @return an object that {@code LEAVES} for each track that has appeared. A fast one may first
+   *     appear in this list
    */
   public List<TrackedObject> end() {
     tracks.clear();

@@ -40,12 +40,12 @@ public record Prediction(
     warnings = WarningTexts.of(warnings);
   }
 
-  /** No answer, for a reason. */
+  /** Creates a prediction without label, value or probabilities, whose only warning says why. */
   public static Prediction none(String warning) {
     return new Prediction(null, Map.of(), null, List.of(warning));
   }
 
-  /** No answer, for a reason that has a {@linkplain Diagnostic#code code}. */
+  /** Like {@link #none(String)}, with a {@linkplain Diagnostic#code code} for the warning. */
   public static Prediction none(String code, String warning) {
     return new Prediction(
         null, Map.of(), null, new WarningTexts(List.of(Diagnostic.warning(code, warning))));

@@ -62,6 +62,8 @@ public final class TrackCrops implements AutoCloseable {
   }
 
   /**
+   * Opens a folder for crops, which are PNG files of 128 x 128 pixels.
+   *
    * @param folder is created if it is missing
    * @throws IOException if that fails, or it cannot be read
    */
@@ -77,9 +79,10 @@ public final class TrackCrops implements AutoCloseable {
   }
 
   /**
-   * Takes what {@link ObjectTracker#next} has returned for a frame, and saves the tracks that have
-   * ended.
+   * Takes what {@link ObjectTracker#next} has returned for a frame. A track is saved once it has
+   * been gone for 15 seconds, or by {@link #close}.
    *
+   * @param millis the frame's time, as the tracker got it
    * @throws IOException if a crop cannot be written
    */
   public void add(Frame frame, long millis, List<TrackedObject> objects) throws IOException {
@@ -171,7 +174,11 @@ public final class TrackCrops implements AutoCloseable {
     return saved;
   }
 
-  /** Saves the remaining tracks. */
+  /**
+   * Saves the tracks that are still open.
+   *
+   * @throws IOException if a crop cannot be written
+   */
   @Override
   public void close() throws IOException {
     for (int track : List.copyOf(open.keySet())) {

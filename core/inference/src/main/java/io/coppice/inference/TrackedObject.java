@@ -14,7 +14,9 @@ public record TrackedObject(int track, State state, Box box, Prediction predicti
 
   /** Each track that appears also leaves, once. */
   public enum State {
+    /** It has a name for the first time. Count objects by this state. */
     APPEARS,
+    /** It has appeared in an earlier frame, and is still there. */
     MOVES,
     /** It is gone, or has stayed in one place for a minute. */
     LEAVES,

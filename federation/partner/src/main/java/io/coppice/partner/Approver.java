@@ -12,6 +12,11 @@ public interface Approver {
   /** Answers nothing, so that {@code coppice join} in a terminal can do it. */
   Approver NOBODY = _ -> Optional.empty();
 
-  /** Yes, no, or empty if nobody can answer now. Without a yes, the next start asks again. */
+  /**
+   * Decides a question. It may block until the owner has answered.
+   *
+   * @return true for yes, false for no, or empty if nobody can answer now. Without a yes, the next
+   *     start asks again
+   */
   Optional<Boolean> approve(Question question);
 }

@@ -54,6 +54,7 @@ public sealed interface PartnerEvent {
 
   /** Anything else that the owner should know about runs, data and models. */
   record Notice(Diagnostic diagnostic) implements PartnerEvent {
+    /** Creates a notice that is not a warning. */
     public Notice(String text) {
       this(Diagnostic.info(text));
     }

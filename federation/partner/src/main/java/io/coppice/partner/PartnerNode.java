@@ -138,7 +138,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * A file or directory, which is read again when it changes. Default: that of the last start.
+     * Sets the partner's samples: a file or directory, which is read again when it changes.
+     * Default: that of the last start.
      */
     public Builder data(Path path) {
       data = Optional.of(path);
@@ -146,7 +147,7 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Your own network and samples, instead of {@link #data}. {@link
+     * Trains your own network on your own samples. It cannot be combined with {@link #data}. {@link
      * PartnerNode#awaitParameters(String)} has the result.
      */
     public Builder trainer(Trainer own) {
@@ -154,13 +155,19 @@ public final class PartnerNode implements AutoCloseable {
       return this;
     }
 
-    /** Whether a trainer also joins runs in which everybody can read its updates. Default: no. */
+    /**
+     * Lets a trainer also join runs in which everybody can read its updates. Default: no. With
+     * {@link #data}, a yes makes {@link #start} fail.
+     */
     public Builder openRuns(boolean allowed) {
       allowsOpenRuns = allowed;
       return this;
     }
 
-    /** Who answers for the owner. The first start in a directory needs one. */
+    /**
+     * Sets who answers for the owner. The first start in a directory needs one. Default: {@link
+     * Approver#NOBODY}.
+     */
     public Builder approver(Approver owner) {
       approver = owner;
       return this;
@@ -175,8 +182,9 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Such as {@code http://user:password@proxy:3128}. It is remembered until {@code none} is
-     * given.
+     * Sets the proxy for all requests to the relay. It is remembered.
+     *
+     * @param url such as {@code http://user:password@proxy:3128}, or {@code none} to forget it
      */
     public Builder proxy(String url) {
       proxy = Optional.of(url);
@@ -281,6 +289,8 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /**
+   * Reads an invitation, but touches neither the directory nor the relay yet.
+   *
    * @param invitation the file from the operator
    * @param directory keeps key, answers and models; it is created, and closed to other users
    * @throws UserError if the file is no invitation
@@ -412,7 +422,8 @@ public final class PartnerNode implements AutoCloseable {
    * While the owner has not agreed to its partners and keepers, this keeps waiting.
    *
    * @return the ONNX file, even if a better model stays the current one
-   * @throws UserError if the run gives this partner no verified model, or the partner ends before
+   * @throws UserError if the run gives this partner no verified model, or the partner ends before.
+   *     Also if the id is malformed, or the partner has a trainer
    */
   public Path awaitModel(String runId) throws InterruptedException {
     LogKeys.checkGivenName("The run", runId);
@@ -440,8 +451,8 @@ public final class PartnerNode implements AutoCloseable {
    * Waits until a run has ended, and no other run needs this partner. The run need not exist yet.
    *
    * @return the verified parameters after its last round, as a vector of {@link Trainer}
-   * @throws UserError if the trainer cannot take part, the run gives no verified model, or the
-   *     partner ends before
+   * @throws UserError if there is no trainer, it cannot take part, the run gives no verified model,
+   *     or the partner ends before
    */
   public float[] awaitParameters(String runId) throws InterruptedException {
     return awaitParameters(Optional.of(runId), (_, _) -> {});
@@ -473,8 +484,9 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /**
-   * Waits until this partner is closed, and returns whether it is.
+   * Waits until this partner is closed.
    *
+   * @return false if it still runs after {@code atMost}
    * @throws UserError if the operator has withdrawn its invitation
    */
   public boolean awaitEnd(Duration atMost) throws InterruptedException {
@@ -643,7 +655,10 @@ public final class PartnerNode implements AutoCloseable {
     };
   }
 
-  /** The unfinished runs, including those that have no keeper of this partner, or wait for an answer. */
+  /**
+   * The unfinished runs, including those that have no keeper of this partner, or wait for an
+   * answer.
+   */
   private Set<String> openRuns() {
     var phases = agent.phases();
     phases.values().removeIf(EdgeAgent.Phase.FINISHED::equals);

@@ -21,19 +21,28 @@ public final class DataFormatException extends IllegalArgumentException {
 
   private static final Pattern TOPIC = Pattern.compile("kafka:/+([\\w.-]+:\\d+)/([\\w.-]+)$");
 
+  /**
+   * @param message one sentence that names the file; a format for {@link String#format} if there
+   *     are arguments
+   */
   public DataFormatException(String message, Object... arguments) {
     super(format(message, arguments));
   }
 
+  /**
+   * @param message one sentence that names the file; a format for {@link String#format} if there
+   *     are arguments
+   */
   public DataFormatException(Throwable cause, String message, Object... arguments) {
     super(format(message, arguments), cause);
   }
 
   /**
-   * Nothing is at a path. If it is an address instead, the message says how to get files from
-   * there. It never repeats an address, which may hold a password.
+   * Creates the error for a path at which there is nothing. If it is a URL or a connection string,
+   * the message says how to get files from there. It never repeats such an address, which may hold
+   * a password.
    *
-   * @param what such as "file"
+   * @param what was expected, such as "file"
    */
   public static DataFormatException missing(String path, String what) {
     Matcher address = ADDRESS.matcher(path);
@@ -60,7 +69,11 @@ public final class DataFormatException extends IllegalArgumentException {
         path.contains("postgres") ? "; in psql: \\copy TABLE to 'table.csv' csv header" : "");
   }
 
-  /** A file does not fit into memory. */
+  /**
+   * Creates the error for a file that does not fit into memory. The message names the heap's limit.
+   *
+   * @param where what the user calls the file
+   */
   public static DataFormatException tooLarge(String where, OutOfMemoryError e) {
     return new DataFormatException(
         e,
@@ -71,9 +84,10 @@ public final class DataFormatException extends IllegalArgumentException {
   }
 
   /**
-   * A file cannot be read.
+   * Translates an I/O error into a sentence: the file is missing, truncated, not JSON, forbidden or
+   * damaged.
    *
-   * @param where what the user calls it
+   * @param where what the user calls the file
    */
   public static DataFormatException unreadable(String where, IOException e) {
     return new DataFormatException(
@@ -95,7 +109,10 @@ public final class DataFormatException extends IllegalArgumentException {
         });
   }
 
-  /** What libraries say about broken files helps nobody. */
+  /**
+   * Returns the sentence for a broken file. It replaces the messages of libraries, which help
+   * nobody.
+   */
   public static String damaged(String where) {
     return where + " is damaged, or has another format than its name says; copy or write it again.";
   }

@@ -30,40 +30,52 @@ public final class UserError extends RuntimeException {
     this.mayCome = mayCome;
   }
 
-  /** An option or a file is wrong. */
+  /**
+   * Creates the error for a wrong option or file, with exit code {@link #BAD_INPUT}.
+   *
+   * @param message a format for {@link String#format} if there are arguments
+   */
   public static UserError badInput(String message, Object... arguments) {
     return badInput(null, message, arguments);
   }
 
-  /** An option or a file is wrong. */
+  /** Like {@link #badInput(String, Object...)}, with a cause that may be null. */
   public static UserError badInput(Throwable cause, String message, Object... arguments) {
     return new UserError(format(message, arguments), BAD_INPUT, false, cause);
   }
 
-  /** The input was right, but the command failed. */
+  /**
+   * Creates the error for a failure despite correct input, with exit code {@link #FAILED}.
+   *
+   * @param message a format for {@link String#format} if there are arguments
+   */
   public static UserError failed(String message, Object... arguments) {
     return failed(null, message, arguments);
   }
 
-  /** The input was right, but the command failed. */
+  /** Like {@link #failed(String, Object...)}, with a cause that may be null. */
   public static UserError failed(Throwable cause, String message, Object... arguments) {
     return new UserError(format(message, arguments), FAILED, false, cause);
   }
 
-  /** Something is missing, but may appear without the user, such as a starting broker. */
+  /**
+   * Like {@link #failed(String, Object...)}, for something that {@linkplain #mayCome may appear}
+   * without the user, such as a starting broker.
+   */
   public static UserError notYet(String message, Object... arguments) {
     return notYet(null, message, arguments);
   }
 
-  /** Something is missing, but may appear without the user, such as a starting broker. */
+  /** Like {@link #notYet(String, Object...)}, with a cause that may be null. */
   public static UserError notYet(Throwable cause, String message, Object... arguments) {
     return new UserError(format(message, arguments), FAILED, true, cause);
   }
 
   /**
-   * Checks early that a file can be written later.
+   * Checks early that a file can be written later. It creates nothing.
    *
    * @param option names the file; the message begins with it
+   * @throws UserError if the name is blank or a directory, or its directory is missing or read-only
    */
   public static void checkWritable(String option, Path file) {
     if (file.toString().isBlank()) {
@@ -75,9 +87,10 @@ public final class UserError extends RuntimeException {
   }
 
   /**
-   * Reads what an option names.
+   * Runs a reader for what an option names, and returns its result.
    *
-   * @throws UserError if that fails; its message begins with the option
+   * @throws UserError instead of an {@link IllegalArgumentException} or {@link
+   *     IllegalStateException}; its message begins with the option
    */
   public static <V> V reading(String option, Supplier<V> reader) {
     try {
@@ -87,7 +100,11 @@ public final class UserError extends RuntimeException {
     }
   }
 
-  /** Reads input whose errors name their place themselves. */
+  /**
+   * Runs a reader whose errors name their place themselves, and returns its result.
+   *
+   * @throws UserError instead of an {@link IllegalArgumentException}, with the same message
+   */
   public static <V> V reading(Supplier<V> reader) {
     try {
       return reader.get();
@@ -96,7 +113,12 @@ public final class UserError extends RuntimeException {
     }
   }
 
-  /** Checks the lower bound of an option. Null means that the option was not given. */
+  /**
+   * Checks the lower bound of an option.
+   *
+   * @param value null if the option was not given
+   * @throws UserError if the value is below {@code least}
+   */
   public static void checkAtLeast(String option, Number value, int least) {
     if (value != null && value.longValue() < least) {
       throw badInput("%s is %s; it must be at least %d.", option, value, least);
@@ -108,11 +130,18 @@ public final class UserError extends RuntimeException {
     return mayCome;
   }
 
+  /**
+   * Returns the exit code for a command that ends with this error: {@link #FAILED} or {@link
+   * #BAD_INPUT}.
+   */
   public int exitCode() {
     return exitCode;
   }
 
-  /** The message of a failure for the user. */
+  /**
+   * Returns the text that a user should see for any failure; never null. Control characters in the
+   * messages of other exceptions are escaped.
+   */
   public static String sentence(Throwable failure) {
     if (failure instanceof OutOfMemoryError) {
       return String.format(
@@ -130,6 +159,7 @@ public final class UserError extends RuntimeException {
    * Writes a file completely or not at all.
    *
    * @param what begins the sentence of a failure, such as "The report"
+   * @throws UserError if the file cannot be written; an older one then stays
    */
   public static void writing(String what, Path file, WholeFile.Content content) {
     try {

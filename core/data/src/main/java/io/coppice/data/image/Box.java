@@ -42,17 +42,19 @@ public record Box(int left, int top, int right, int bottom) {
     return Math.max(width(), height());
   }
 
+  /** Returns the area in square pixels. */
   public double area() {
     return (double) width() * height();
   }
 
-  /** The area that both boxes cover. */
+  /** Returns the area that both boxes cover, in square pixels; 0 if they do not intersect. */
   public double overlap(Box other) {
     double across = Math.min(right, other.right) - Math.max(left, other.left);
     double down = Math.min(bottom, other.bottom) - Math.max(top, other.top);
     return Math.max(0, across) * Math.max(0, down);
   }
 
+  /** Whether all pixels of the other box are inside this one. A box contains itself. */
   public boolean contains(Box other) {
     return left <= other.left && top <= other.top && right >= other.right && bottom >= other.bottom;
   }
@@ -99,6 +101,7 @@ public record Box(int left, int top, int right, int bottom) {
     return Optional.empty();
   }
 
+  /** Returns {@code left,top,right,bottom}, such as {@code 0,40,200,240}. */
   @Override
   public String toString() {
     return left + "," + top + "," + right + "," + bottom;

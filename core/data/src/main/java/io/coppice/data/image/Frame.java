@@ -15,8 +15,8 @@ import java.awt.image.BufferedImage;
 public record Frame(int width, int height, byte[] rgb) {
 
   /**
-   * @throws IllegalArgumentException if the array has another length than {@code 3 * width *
-   *     height}
+   * @throws IllegalArgumentException if a side is below 1, or the array has another length than
+   *     {@code 3 * width * height}
    */
   public Frame {
     checkArgument(
@@ -27,7 +27,7 @@ public record Frame(int width, int height, byte[] rgb) {
         rgb.length);
   }
 
-  /** The whole frame. */
+  /** Returns the box from (0, 0) to (width, height), which covers the whole frame. */
   public Box box() {
     return new Box(0, 0, width, height);
   }

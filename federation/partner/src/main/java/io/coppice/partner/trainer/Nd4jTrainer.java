@@ -88,7 +88,12 @@ public final class Nd4jTrainer implements Trainer {
     hashes = IntStream.range(0, sampleCount()).mapToLong(this::hash).toArray();
   }
 
-  /** Writes the initial parameters as an {@code .npz} file, for {@code run start --model}. */
+  /**
+   * Writes the initial parameters as float32 into an {@code .npz} file, for {@code run start
+   * --model}. An existing file is replaced.
+   *
+   * @throws IOException if it cannot be written
+   */
   public void save(Path file) throws IOException {
     try (ZipOutputStream zip = new ZipOutputStream(Files.newOutputStream(file))) {
       for (var parameter : initial.entrySet()) {
@@ -120,6 +125,12 @@ public final class Nd4jTrainer implements Trainer {
     return arrays;
   }
 
+  /**
+   * Checks that a run fits this network.
+   *
+   * @throws IllegalArgumentException if its tensors have other names or shapes, or it uses class
+   *     weights
+   */
   @Override
   public void prepare(TrainingRun run) {
     ParameterLayout theirs = ImportedNetwork.layout(run.getModel());
@@ -134,11 +145,17 @@ public final class Nd4jTrainer implements Trainer {
     return (int) inputs.size(0);
   }
 
+  /** Returns the first 64 bits of the SHA-256 of each sample's inputs and targets; never empty. */
   @Override
   public Optional<long[]> sampleHashes() {
     return Optional.of(hashes.clone());
   }
 
+  /**
+   * Calls the network once per batch, and takes a step of plain SGD on the active parameters.
+   *
+   * @throws IllegalArgumentException if the network omits a gradient, or gives one of another shape
+   */
   @Override
   public Update train(Round round) {
     INDArray before = Nd4j.createFromArray(round.parameters());

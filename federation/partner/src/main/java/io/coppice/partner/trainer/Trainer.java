@@ -1,6 +1,7 @@
 package io.coppice.partner.trainer;
 
 import io.coppice.schemas.TrainingRun;
+import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Optional;
 
@@ -49,6 +50,7 @@ public interface Trainer {
   /**
    * Takes one step of plain SGD for each batch. Pruned parameters must stay zero.
    *
+   * @return vectors as long as {@link Round#parameters}
    * @throws ConcurrentModificationException if a sample no longer has the hash that you gave; the
    *     round then starts again
    */
