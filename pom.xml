@@ -68,6 +68,7 @@
     <assertj.version>3.27.7</assertj.version>
     <boofcv.version>1.2.2</boofcv.version>
     <bouncycastle.version>1.87</bouncycastle.version>
+    <commons-codec.version>1.22.1</commons-codec.version>
     <fastcsv.version>4.1.0</fastcsv.version>
     <fastexcel.version>0.19.0</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
@@ -79,6 +80,7 @@
     <jazzer.version>0.30.0</jazzer.version>
     <jline.version>3.30.14</jline.version>
     <jmh.version>1.37</jmh.version>
+    <jmustache.version>1.16</jmustache.version>
     <jqwik.version>1.9.3</jqwik.version>
     <kafka.version>4.3.1</kafka.version>
     <log4j.version>2.25.5</log4j.version>
@@ -358,6 +360,11 @@
         <version>${avro.version}</version>
       </dependency>
       <dependency>
+        <groupId>commons-codec</groupId>
+        <artifactId>commons-codec</artifactId>
+        <version>${commons-codec.version}</version>
+      </dependency>
+      <dependency>
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcprov-jdk18on</artifactId>
         <version>${bouncycastle.version}</version>
@@ -407,6 +414,11 @@
             <artifactId>*</artifactId>
           </exclusion>
         </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.samskivert</groupId>
+        <artifactId>jmustache</artifactId>
+        <version>${jmustache.version}</version>
       </dependency>
       <dependency>
         <groupId>de.siegmar</groupId>

@@ -1,5 +1,7 @@
 package io.coppice.schemas;
 
+import io.coppice.common.Buffers;
+import io.coppice.common.Caches;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -14,10 +16,7 @@ import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.Arrays;
 import java.util.HexFormat;
-import org.apache.kafka.common.cache.Cache;
-import org.apache.kafka.common.cache.LRUCache;
-import org.apache.kafka.common.cache.SynchronizedCache;
-import org.apache.kafka.common.utils.Utils;
+import java.util.Map;
 import org.bouncycastle.math.ec.rfc8032.Ed25519;
 
 /**
@@ -29,7 +28,7 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519;
  */
 public final class Signatures {
 
-  /** The length of a signature. */
+  /** The length of a signature: 64 bytes. */
   public static final int BYTES = Ed25519.SIGNATURE_SIZE;
 
   /** What is wrong with bytes that {@link #isKey} refuses. */
@@ -45,16 +44,20 @@ public final class Signatures {
    * Digests of the latest signatures that were valid, each with its message and key. A partner
    * meets each signature three times: to unblind, to verify the round, and to recompute the model.
    */
-  private static final Cache<ByteBuffer, Boolean> VALID =
-      new SynchronizedCache<>(new LRUCache<>(4096));
+  private static final Map<ByteBuffer, Boolean> VALID = Caches.lru(4096);
 
   private Signatures() {}
 
+  /** Generates an Ed25519 key pair from the platform's secure random numbers. */
   public static KeyPair newKeyPair() {
     return newKeyPair(ALGORITHM);
   }
 
-  /** A new key pair of an algorithm that every Java platform has. */
+  /**
+   * Generates a key pair from the platform's secure random numbers.
+   *
+   * @param algorithm a standard name that every Java platform has, such as {@code X25519}
+   */
   public static KeyPair newKeyPair(String algorithm) {
     try {
       return KeyPairGenerator.getInstance(algorithm).generateKeyPair();
@@ -63,13 +66,16 @@ public final class Signatures {
     }
   }
 
-  /** A public key as in {@link AgentJoined}: X.509 SubjectPublicKeyInfo in DER. */
+  /**
+   * Encodes a public key as the log has it: X.509 SubjectPublicKeyInfo in DER, 44 bytes for
+   * Ed25519.
+   */
   public static ByteBuffer encode(PublicKey key) {
     return ByteBuffer.wrap(key.getEncoded());
   }
 
   /**
-   * The inverse of {@link #encode}.
+   * Decodes a public key from the form of {@link #encode}.
    *
    * @throws IllegalArgumentException if the bytes are not an Ed25519 public key
    */
@@ -79,7 +85,7 @@ public final class Signatures {
     }
     try {
       return KeyFactory.getInstance(ALGORITHM)
-          .generatePublic(new X509EncodedKeySpec(Utils.toArray(der)));
+          .generatePublic(new X509EncodedKeySpec(Buffers.toArray(der)));
     } catch (InvalidKeySpecException e) {
       throw new IllegalArgumentException(NOT_A_KEY, e);
     } catch (NoSuchAlgorithmException e) {
@@ -88,37 +94,54 @@ public final class Signatures {
   }
 
   /**
-   * Signs a submission.
+   * Signs the {@link ContentDigest} of a submission, and leaves the submission unchanged.
    *
    * @param submission complete except for its signature
    * @return the value for {@link UpdateSubmitted#setSignature}, 64 bytes
+   * @throws IllegalArgumentException unless the key is an Ed25519 key
    */
   public static ByteBuffer sign(UpdateSubmitted submission, PrivateKey key) {
     return sign(ContentDigest.of(submission), key);
   }
 
-  /** Signs a digest; 64 bytes. */
+  /**
+   * Signs a digest. The same digest and key always give the same 64 bytes.
+   *
+   * @throws IllegalArgumentException unless the key is an Ed25519 key
+   */
   public static ByteBuffer sign(ByteBuffer digest, PrivateKey key) {
     if (!(key instanceof EdECPrivateKey secret)
         || !secret.getParams().getName().equals(ALGORITHM)) {
       throw new IllegalArgumentException(
           "Nothing can be signed: the key is not an Ed25519 private key.");
     }
-    byte[] message = Utils.toArray(digest);
+    byte[] message = Buffers.toArray(digest);
     byte[] signature = new byte[Ed25519.SIGNATURE_SIZE];
     Ed25519.sign(secret.getBytes().orElseThrow(), 0, message, 0, message.length, signature, 0);
     return ByteBuffer.wrap(signature);
   }
 
   /**
-   * A submission's signature for one of its shards, with the public part of the key that has made
-   * it.
+   * Returns a submission's signature and public key for one of its shards, so that a shard
+   * aggregator can verify it instead of the coordinator.
+   *
+   * @param key the Ed25519 key that has signed the submission
    */
   public static SignatureCopy copy(UpdateSubmitted signed, PrivateKey key) {
+    return new SignatureCopy(derivePublicKey(key), signed.getSignature());
+  }
+
+  /**
+   * Computes the public key of a private one (RFC 8032, section 5.1.5), in the form of {@link
+   * #encode}. The JDK has no method for it.
+   *
+   * @param key must be an Ed25519 key
+   */
+  public static ByteBuffer derivePublicKey(PrivateKey key) {
     byte[] der = Arrays.copyOf(DER_PREFIX, DER_PREFIX.length + Ed25519.PUBLIC_KEY_SIZE);
     Ed25519.generatePublicKey(
         ((EdECPrivateKey) key).getBytes().orElseThrow(), 0, der, DER_PREFIX.length);
-    return new SignatureCopy(ByteBuffer.wrap(der), signed.getSignature());
+    return ByteBuffer.wrap(der);
   }
 
   /** Whether a shard has a copy of a signature that is not valid for its submission and key. */
@@ -156,16 +179,22 @@ public final class Signatures {
         : !submission.getSignature().hasRemaining();
   }
 
+  /** Whether a submission has this key's valid signature. False for an unsigned one. */
   public static boolean isSignedBy(UpdateSubmitted submission, PublicKey key) {
     return isSigned(ContentDigest.of(submission), submission.getSignature(), key);
   }
 
-  /** Whether a signature over a digest is that of a key. */
+  /** Whether {@code signed} is this key's valid signature over a digest. */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
     return isSigned(digest, signed, encode(key));
   }
 
-  /** The same for a key from the log. Bytes that are not a key have signed nothing. */
+  /**
+   * Whether {@code signed} is a key's valid signature over a digest. Malformed keys and signatures
+   * give false, never an exception.
+   *
+   * @param der the public key in the form of {@link #encode}
+   */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, ByteBuffer der) {
     ByteBuffer all = ContentDigest.ofValues("ValidSignature", digest, signed, der);
     boolean isValid = VALID.get(all) != null || verify(digest, signed, der);
@@ -180,12 +209,12 @@ public final class Signatures {
       return false;
     }
     Ed25519.PublicPoint point =
-        Ed25519.validatePublicKeyPartialExport(Utils.toArray(der), DER_PREFIX.length);
+        Ed25519.validatePublicKeyPartialExport(Buffers.toArray(der), DER_PREFIX.length);
     // RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them.
     return point == null
         ? verifyWithJdk(digest, signed, publicKey(der))
         : Ed25519.verify(
-            Utils.toArray(signed), 0, point, Utils.toArray(digest), 0, digest.remaining());
+            Buffers.toArray(signed), 0, point, Buffers.toArray(digest), 0, digest.remaining());
   }
 
   /**
@@ -204,7 +233,7 @@ public final class Signatures {
       Signature signature = Signature.getInstance(ALGORITHM);
       signature.initVerify(key);
       signature.update(digest.duplicate());
-      return signature.verify(Utils.toArray(signed));
+      return signature.verify(Buffers.toArray(signed));
     } catch (NoSuchAlgorithmException e) {
       throw missing(e);
     } catch (GeneralSecurityException e) {

@@ -2,6 +2,7 @@ package io.coppice.aggregator.records;
 
 import io.coppice.aggregator.state.Reference;
 import io.coppice.aggregator.state.TaskPosition;
+import io.coppice.common.Buffers;
 import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.Participant;
 import io.coppice.run.ledger.RunProgress;
@@ -16,7 +17,6 @@ import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
 import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Encodes entries of state stores with Avro's single-object encoding. It needs no registry. Each
@@ -45,20 +45,33 @@ public final class StateCodec {
 
   private StateCodec() {}
 
+  /**
+   * Creates a decoder for entries of a class that Avro has generated. It reads only the current
+   * schema, see {@link #FORMAT}.
+   */
   public static <T> BinaryMessageDecoder<T> decoder(Class<T> type) {
     SpecificData model = SpecificData.getForClass(type);
     return new BinaryMessageDecoder<>(model, model.getSchema(type));
   }
 
+  /**
+   * Encodes an entry: two marker bytes, the schema's 8-byte fingerprint, and Avro's binary
+   * encoding.
+   */
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
     try {
-      return Utils.toArray(encoder.encode(entry));
+      return Buffers.toArray(encoder.encode(entry));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  /** Returns null if there is no entry. */
+  /**
+   * Decodes what {@link #encode} has written.
+   *
+   * @param bytes null if the store has no such entry; the result is then null, too
+   * @throws org.apache.avro.AvroRuntimeException if the bytes were written with another schema
+   */
   public static <T extends SpecificRecord> T decode(BinaryMessageDecoder<T> decoder, byte[] bytes) {
     try {
       return bytes == null ? null : decoder.decode(bytes);

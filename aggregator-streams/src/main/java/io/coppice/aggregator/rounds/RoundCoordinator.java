@@ -99,7 +99,7 @@ public final class RoundCoordinator extends TaskProcessor {
   private interface Handler<T> {
     /**
      * @param writtenAt timestamp of the record
-     * @param at the same, or the definition's timestamp if that came later
+     * @param at the record's timestamp, or the definition's timestamp if that came later
      */
     void handle(RunCoordinator run, T record, long writtenAt, long at)
         throws UnusableRecordException;
@@ -120,6 +120,10 @@ public final class RoundCoordinator extends TaskProcessor {
   private RunStore runStore;
   private RoundMeters meters;
 
+  /**
+   * Creates the processor for one partition of the topics by run. The topology must give it the
+   * store {@link #STORE} and the sinks that this class names.
+   */
   public RoundCoordinator(TaskSetup setup) {
     super(setup, STORE, REJECTS, WAKE_UPS, InputRecords.BY_RUN, List.of(Topic.ROUNDS));
   }

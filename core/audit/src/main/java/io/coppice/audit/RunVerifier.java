@@ -163,7 +163,7 @@ public final class RunVerifier {
     /** The digest of the last round's aggregates, which the next round must name. */
     private ByteBuffer aggregatesDigest = ByteBuffer.allocate(0);
 
-    /** The same without importance; null before the first round. */
+    /** The digest of the last round's deltas, without importance; null before the first round. */
     private ByteBuffer deltasDigest;
 
     /** Aggregates of the last round whose sum was out of range. */
@@ -381,7 +381,10 @@ public final class RunVerifier {
       compareModel(effective);
     }
 
-    /** Also remembers the model: agents may have begun with a checkpoint that has been deleted. */
+    /**
+     * Compares the model, and remembers it: agents may have begun with a checkpoint that has been
+     * deleted.
+     */
     private void compareModel(int round) {
       float[] model = fold.checkpoint();
       checkpointShards += checkpoints.verify(round, fold.maskVersion(), model);

@@ -14,11 +14,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.apache.commons.io.FileUtils;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Broker, schema registry and topics for runs in this process. All data is in one directory, and
@@ -167,10 +167,11 @@ public final class EmbeddedCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    Utils.closeQuietly(registry, "the registry");
+    Failures.closeQuietly(registry, "the registry");
     broker.close();
     if (temporary != null) {
-      Utils.closeQuietly(() -> Utils.delete(temporary.toFile()), "the cluster's directory");
+      Failures.closeQuietly(
+          () -> FileUtils.deleteDirectory(temporary.toFile()), "the cluster's directory");
     }
   }
 }

@@ -238,7 +238,7 @@ class OnnxFileTest {
         .hasMessageEndingWith("The metadata coppice.data is broken: it is not JSON.");
   }
 
-  /** The same cells give the same class here, in ONNX Runtime, and after another import. */
+  /** A row gets the same class here, in ONNX Runtime, and after another import. */
   @ParameterizedTest
   @CsvSource({
     "false, 1, false",

@@ -198,7 +198,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   /**
-   * The same with the model's {@link #known} photos, if their file is beside it.
+   * Like {@link #read}, but also reads the model's {@link #known} photos if their file is beside
+   * it.
    *
    * @throws DataFormatException also if that file is damaged, or of another model
    */
@@ -261,13 +262,13 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
         known);
   }
 
-  /** The same with other known photos, or without any. */
+  /** Returns a copy with other known photos, or without any. */
   public ModelCard with(Optional<NoveltyDetector> photos) {
     return new ModelCard(model, json, photos);
   }
 
   /**
-   * The same for a model that can answer "unknown", if its algorithm allows that.
+   * Returns the card of a model that can answer "unknown", if its algorithm allows that.
    *
    * @param sum the aggregate of the model's round
    * @param photos of known classes, as they were read. They set the limit
@@ -452,7 +453,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       json.put("secondsPerAnswer", secondsPerAnswer());
     }
     String text = json.put("bytes", Files.size(file)).put("sha256", digest(file)).toPrettyString();
-    String html = new CardPage().of(JSON.readTree(text), summary(), warnings());
+    String html = CardPage.of(JSON.readTree(text), summary(), warnings());
     Path page = Path.of(file + ".card.html");
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
     WholeFile.write(page, part -> Files.writeString(part, html));
