@@ -55,7 +55,7 @@ RACERS = {  # each with its title and colour
     "final": ("its final size, dense from the start", "pooled"),
     "small": ("LeNet-5, dense from the start", "noise"),
 }
-USUAL_EPSILON = "3.5"  # what 'run start' chooses with the partners' default answers
+DEFAULT_EPSILON = "3.5"  # what 'run start' chooses with the partners' default answers
 MIN_OF_CATEGORY = 20  # rows; LightGBM makes no smaller leaf
 METRICS = {
     "R²": r2_score, "AUC": roc_auc_score, "accuracy": accuracy_score,
@@ -163,7 +163,7 @@ class Peers:
 def table(source, results, seeds):
     """Returns a table's title, its scores for each entry of the legend, and its sizes."""
     runs = {}
-    for kind, epsilon in (("together", "none"), ("noise", USUAL_EPSILON)):
+    for kind, epsilon in (("together", "none"), ("noise", DEFAULT_EPSILON)):
         report = results / f"{source.name}-{epsilon}.json"
         if not report.exists():
             subprocess.run([

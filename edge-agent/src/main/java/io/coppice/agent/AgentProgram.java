@@ -148,10 +148,11 @@ public final class AgentProgram extends Program {
 
   /** An agent that accepts open runs may lack a writable disk. */
   private Optional<PartnerHome> home(String name, Path keyFile, Path spent, Terms terms) {
-    Path usual =
+    Path defaultDirectory =
         slot.map(taken -> taken.directory().resolve("memory"))
             .orElse(spent.resolveSibling(name + ".memory"));
-    PartnerHome home = new PartnerHome(name, directory != null ? directory : usual, keyFile);
+    PartnerHome home =
+        new PartnerHome(name, directory != null ? directory : defaultDirectory, keyFile);
     if (home.directory().toFile().mkdirs() || Files.isWritable(home.directory())) {
       return Optional.of(home);
     }

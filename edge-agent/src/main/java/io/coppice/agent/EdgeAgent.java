@@ -646,7 +646,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
         case LedgerEvent.Opened(var opened) -> {
           open = opened;
           limit.opened(opened);
-          if (RunDefinition.isProposal(opened.getRound())) {
+          if (RunDefinition.isInitialPruning(opened.getRound())) {
             submittedRound = Integer.MIN_VALUE; // each opening forgets the earlier attempts
           }
         }

@@ -69,7 +69,7 @@ public final class RunMemory {
     // Sums take one sample at a time, but there may be more of them than parameters.
     long batch =
         run.hasExactSums() ? 1 : Math.max(4, run.definition().getTraining().getBatchSize());
-    long activations = run.isComputable() ? run.architecture().stack().activations() : 0;
+    long activations = run.hasLayers() ? run.architecture().stack().activations() : 0;
     long further = Math.max(0, run.mostValues() - run.layout().size());
     long bytes = 4 * MB + 16 * batch * activations + further * perParameter;
     for (ParameterTensor tensor : run.layout().tensors()) {

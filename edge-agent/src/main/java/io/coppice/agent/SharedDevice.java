@@ -160,7 +160,7 @@ public final class SharedDevice implements Device {
 
   /** Frees the idle trainers of a network. In a series of runs, each has another one. */
   void free(RunDefinition run) {
-    if (run.isComputable()) {
+    if (run.hasLayers()) {
       idle.remove(new Shape(run));
     }
   }

@@ -19,7 +19,7 @@ final class UploadTime {
   /** A busy cluster may need this long for any update. */
   private static final Duration MIN = Duration.ofSeconds(5);
 
-  private static final Duration USUAL = Duration.ofSeconds(15);
+  private static final Duration BASE_TIME = Duration.ofSeconds(15);
 
   /** 1 Mbit/s. */
   private static final long THIN_LINK_BYTES_PER_SECOND = 125_000;
@@ -44,7 +44,7 @@ final class UploadTime {
    * @param deadline of a round
    */
   static Duration bound(long seconds, Duration deadline) {
-    long useful = Math.min(USUAL.plusSeconds(seconds).toMillis(), deadline.toMillis());
+    long useful = Math.min(BASE_TIME.plusSeconds(seconds).toMillis(), deadline.toMillis());
     return Duration.ofMillis(Math.clamp(useful, MIN.toMillis(), MAX.toMillis()));
   }
 }

@@ -22,7 +22,7 @@ public final class Await {
   /** A pause is a tenth of the time waited so far: looking often would slow down a long wait. */
   private static final long SHORTEST_PAUSE_MILLIS = 40;
 
-  private static final long LONGEST_PAUSE_MILLIS = 250;
+  private static final long MAX_PAUSE_MILLIS = 250;
 
   private Await() {}
 
@@ -41,8 +41,7 @@ public final class Await {
             "Waited %d s in vain until %s. The last output was:%n%s"
                 .formatted(LIMIT.toSeconds(), what, lastWords.get()));
       }
-      pause(
-          Duration.ofMillis(Math.clamp(waited / 10, SHORTEST_PAUSE_MILLIS, LONGEST_PAUSE_MILLIS)));
+      pause(Duration.ofMillis(Math.clamp(waited / 10, SHORTEST_PAUSE_MILLIS, MAX_PAUSE_MILLIS)));
     }
   }
 

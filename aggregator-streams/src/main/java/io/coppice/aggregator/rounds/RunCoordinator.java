@@ -24,7 +24,7 @@ import io.coppice.run.ledger.PrunerChoice;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
@@ -199,7 +199,7 @@ final class RunCoordinator {
       case WAITING_FOR_MASK -> {
         // A mask that ends the run comes in one transaction with the command to finish.
         if (mask.getVersion() == run.maskVersionIn(state.round() + 1)
-            && !Steering.ends(run, mask)) {
+            && !RoundControl.ends(run, mask)) {
           open(at);
         }
       }
@@ -217,7 +217,7 @@ final class RunCoordinator {
    * The last mask of a steered run helps to choose its result, so readers need it before the end.
    */
   private boolean awaitsLastValidation() {
-    return run.isSteered()
+    return run.usesValidation()
         && mask != null
         && mask.getVersion() < run.maskVersionIn(state.round() + 1);
   }
@@ -260,7 +260,7 @@ final class RunCoordinator {
 
   /** Whether the run still waits for a proposed mask. */
   private boolean isBeforeRounds() {
-    return RunDefinition.isProposal(state.lastClosedRound() + 1);
+    return RunDefinition.isInitialPruning(state.lastClosedRound() + 1);
   }
 
   private String nextPruner() {
@@ -296,7 +296,7 @@ final class RunCoordinator {
         close(reason, contributors(), at);
       }
     } else if (progress.getDue() && !enough && !state.isStopped()) {
-      if (RunDefinition.isProposal(state.round())) {
+      if (RunDefinition.isInitialPruning(state.round())) {
         rejectIncomplete(at);
         forgetAttempts();
         pruners.missedDeadline(progress.getAsked());

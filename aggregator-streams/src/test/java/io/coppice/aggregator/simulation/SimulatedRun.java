@@ -212,7 +212,8 @@ final class SimulatedRun {
           rejected.add(e.getAgentId());
         }
       }
-      case LedgerEvent.Opened(var e) when RunDefinition.isProposal(e.getRound()) -> sent.clear();
+      case LedgerEvent.Opened(var e) when RunDefinition.isInitialPruning(e.getRound()) ->
+          sent.clear();
       case LedgerEvent.Closed(var closed) -> {
         sent.clear();
         fold.onClosed(closed);
@@ -235,7 +236,7 @@ final class SimulatedRun {
   }
 
   private MaskPublished nextMask() {
-    if (RunDefinition.isProposal(folded.round())) {
+    if (RunDefinition.isInitialPruning(folded.round())) {
       return mask(0, MaskOrigin.INITIAL_PRUNING, folded.proposed());
     }
     PruningDecision decision = decider.decide(folded.outcome(run, run.cost()));
@@ -366,7 +367,7 @@ final class SimulatedRun {
               StartModel.digest(mask, fold.parameters()),
               Collections.nCopies(PARTNERS.size(), ByteBuffer.allocate(ENCAPSULATION_BYTES))));
     }
-    if (RunDefinition.isProposal(statement.getRound())) {
+    if (RunDefinition.isInitialPruning(statement.getRound())) {
       statement.setProposedMask(List.of(AggregatorDriver.layer(4 + random.nextInt(4))));
     }
   }

@@ -28,7 +28,7 @@ final class HostCommand extends Subcommand {
   @Parameters(index = "0", paramLabel = "NAME[:PORT]")
   private String name;
 
-  @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.DEFAULT_DIRECTORY)
   private Path directory;
 
   @Option(names = "--port", paramLabel = "PORT")

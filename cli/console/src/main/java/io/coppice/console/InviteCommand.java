@@ -27,7 +27,7 @@ final class InviteCommand extends Subcommand {
   @Parameters(paramLabel = "PARTNER", arity = "1..*")
   private List<String> names;
 
-  @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.DEFAULT_DIRECTORY)
   private Path directory;
 
   @Option(names = "--print")

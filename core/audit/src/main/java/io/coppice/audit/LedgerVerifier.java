@@ -247,7 +247,7 @@ final class LedgerVerifier implements AutoCloseable {
     // Any agent that is not excluded may prune initially, because the coordinator skips slow
     // ones, and their speed is not in the ledger.
     boolean anyOne =
-        RunDefinition.isProposal(opened.getRound())
+        RunDefinition.isInitialPruning(opened.getRound())
             && opened.getParticipants().size() == 1
             && !state.agents().get(opened.getParticipants().getFirst()).getExcluded();
     if (!anyOne && !opened.getParticipants().equals(due.get().getParticipants())) {

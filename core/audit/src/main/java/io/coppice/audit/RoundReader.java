@@ -174,7 +174,7 @@ public final class RoundReader implements AutoCloseable {
     if (!fold.hasModel()) {
       fold.restore(run.firstRound(), 0, InitialModel.of(source, run));
     }
-    if (RunDefinition.isProposal(round.number())) {
+    if (RunDefinition.isInitialPruning(round.number())) {
       submissions(round.closed()).forEach(fold::onSubmission);
     }
     round.deltas().forEach(fold::onAggregate);

@@ -367,7 +367,7 @@ public final class RunVerifier {
       if (!run.newMaskAfter(round.round())) {
         return;
       }
-      boolean initial = RunDefinition.isProposal(round.round());
+      boolean initial = RunDefinition.isInitialPruning(round.round());
       int effective = round.round() + 1;
       masks.read(effective, initial ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION);
       if (initial) {

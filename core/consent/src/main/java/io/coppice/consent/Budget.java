@@ -76,7 +76,7 @@ public record Budget(Map<Key, Rounds> lines) {
       return new Limit(
           number.equals("none")
               ? Double.POSITIVE_INFINITY
-              : number.isEmpty() ? NoiseTerms.USUAL_LIMIT : Double.parseDouble(number),
+              : number.isEmpty() ? NoiseTerms.DEFAULT_LIMIT : Double.parseDouble(number),
           text.contains("always"));
     }
   }

@@ -238,7 +238,7 @@ public final class ConsentPolicy {
     PartnerHome home = home().orElseThrow();
     return new NoiseTerms(
         home.noise(),
-        home.limit().map(Budget.Limit::epsilon).orElse((double) NoiseTerms.USUAL_LIMIT),
+        home.limit().map(Budget.Limit::epsilon).orElse((double) NoiseTerms.DEFAULT_LIMIT),
         store.budget().releasing(id -> !open.contains(id)).common(isPerPerson),
         isPerPerson);
   }

@@ -522,7 +522,7 @@ public final class ConsentRules {
       return excess(changed, needed);
     }
     double usual =
-        terms.limit().isEmpty() ? GaussianAccountant.muSquared(NoiseTerms.USUAL_LIMIT) : 0;
+        terms.limit().isEmpty() ? GaussianAccountant.muSquared(NoiseTerms.DEFAULT_LIMIT) : 0;
     String limit = GaussianAccountant.epsilonText(Math.max(usual, needed));
     state = state.with(state.runs().wanting(run, limit, data.today()));
     return answeredRun();

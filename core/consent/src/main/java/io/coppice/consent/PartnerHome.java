@@ -285,7 +285,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public Optional<Budget.Limit> limit() {
     return storedLimit()
         .map(Budget.Limit::epsilon)
-        .or(() -> storedNoise().map(_ -> (double) NoiseTerms.USUAL_LIMIT))
+        .or(() -> storedNoise().map(_ -> (double) NoiseTerms.DEFAULT_LIMIT))
         .map(epsilon -> new Budget.Limit(epsilon, noise() != Need.OPTIONAL));
   }
 
@@ -310,7 +310,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     } else if (noise() == Need.REQUIRED) {
       rememberNoise(true); // the replaced limit may have been the only place that said so
     }
-    write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.USUAL_LIMIT : text) + "\n");
+    write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.DEFAULT_LIMIT : text) + "\n");
   }
 
   /** Keeps the keys of unfinished runs. */

@@ -204,7 +204,7 @@ public record PartnerSets(List<Answer> answers) {
    * keeper.
    */
   public boolean isOwn(RunDefinition run, String partner) {
-    return run.isComputable()
+    return run.hasLayers()
         && run.isPrivate()
         && run.partnerKey(partner).isPresent()
         && run.partners().stream().allMatch(this::knows)

@@ -35,7 +35,7 @@ final class SplitStore {
     if (!stored.equals(Optional.of(rule))) {
       home.writeJson(FILE, rule);
     }
-    return run.hasDifferentialPrivacy() ? rule.withUsualShare() : rule;
+    return run.hasDifferentialPrivacy() ? rule.withDefaultShare() : rule;
   }
 
   /** It follows from the partner's key, so a lost file leaves most rows where they were. */

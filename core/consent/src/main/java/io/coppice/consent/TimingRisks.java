@@ -43,7 +43,7 @@ final class TimingRisks {
    */
   static List<String> settings(RunDefinition run, boolean continuesAgreed) {
     List<String> keys = new ArrayList<>();
-    if (!run.isComputable()) {
+    if (!run.hasLayers()) {
       return keys;
     }
     DataSpec spec = run.dataSpec();

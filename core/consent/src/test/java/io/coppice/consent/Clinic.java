@@ -148,7 +148,7 @@ final class Clinic {
                     today));
     if (decision instanceof ConsentDecision.Join
         && run.algorithm().trainsNetwork()
-        && run.isComputable()) {
+        && run.hasLayers()) {
       var _ = data.samplesFor(run).preprocess(run); // it remembers who was used
     }
     return decision;

@@ -59,7 +59,7 @@ public final class DataFiles {
   /** Refuses a few megabytes that would keep a reader busy for minutes. */
   private static final class Unpacked extends GZIPInputStream {
 
-    private static final long HARMLESS_BYTES = 500_000_000;
+    private static final long MAX_SAFE_BYTES = 500_000_000;
 
     /** Repeated rows. Real tables become up to fifty times as long. */
     private static final int MAX_TIMES = 100;
@@ -71,7 +71,7 @@ public final class DataFiles {
     Unpacked(Path file, InputStream packed) throws IOException {
       super(packed, 1 << 16);
       this.file = file;
-      this.most = Math.max(HARMLESS_BYTES, MAX_TIMES * Files.size(file));
+      this.most = Math.max(MAX_SAFE_BYTES, MAX_TIMES * Files.size(file));
     }
 
     @Override

@@ -63,10 +63,10 @@ public record DataSpec(
     @JsonProperty("label-gaps") List<String> labelGaps) {
 
   /** Usual limit for the share of unusable samples. */
-  public static final double USUAL_LEFT_OUT = 0.05;
+  public static final double DEFAULT_LEFT_OUT = 0.05;
 
   /** A length in characters. */
-  public static final int LONGEST_NAME = 200;
+  public static final int MAX_NAME_CHARS = 200;
 
   private static final ObjectMapper JSON =
       JsonMapper.builder()
@@ -90,7 +90,7 @@ public record DataSpec(
     deviations = copy(deviations);
     pictures = Objects.requireNonNullElse(pictures, Optional.empty());
     target = Objects.requireNonNullElse(target, Optional.empty());
-    leftOut = leftOut == null ? USUAL_LEFT_OUT : leftOut;
+    leftOut = leftOut == null ? DEFAULT_LEFT_OUT : leftOut;
     checkNames("class", classes);
     checkNames("column", columns.stream().map(Feature::name).toList());
     checkArgument(
@@ -127,11 +127,11 @@ public record DataSpec(
     HashSet<String> seen = new HashSet<>();
     for (String name : names) {
       checkArgument(
-          name.length() <= LONGEST_NAME,
+          name.length() <= MAX_NAME_CHARS,
           "The name of a %s has %d characters; it may have at most %d.",
           what,
           name.length(),
-          LONGEST_NAME);
+          MAX_NAME_CHARS);
       checkArgument(
           !name.isBlank() && !name.contains("\n"),
           "The %s '%s' is not a valid name; each needs its own name.",

@@ -516,7 +516,7 @@ public final class Dataset {
    */
   public Dataset preprocessPrivately(DataSpec spec, io.coppice.engine.nn.Shape input) {
     Dataset all = preprocessAll(spec, input);
-    if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.USUAL_LEFT_OUT) {
+    if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.DEFAULT_LEFT_OUT) {
       checkClasses(spec);
     }
     return all.labelled();
@@ -526,7 +526,8 @@ public final class Dataset {
   private void checkClasses(DataSpec spec) {
     Dataset own = with(samples, labelledBy(spec).labels.numberedAs(spec.classes())).labelled();
     Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
-    own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT, samples);
+    own.where(i -> !rare.contains(own.className(i)))
+        .known(spec, DataSpec.DEFAULT_LEFT_OUT, samples);
   }
 
   /**

@@ -19,7 +19,7 @@ public record ImageFormat(List<Integer> size, Colours colours, ImageFit fit) {
     GREY
   }
 
-  public static final ImageFormat USUAL = new ImageFormat(List.of(), null, null);
+  public static final ImageFormat DEFAULT = new ImageFormat(List.of(), null, null);
 
   /**
    * @throws IllegalArgumentException if the size is not two numbers above 0

@@ -248,7 +248,7 @@ public record Labels(
     Builder labels = new Builder();
     IntStream.range(0, samples)
         .mapToObj(names)
-        .map(name -> name.length() <= DataSpec.LONGEST_NAME && isUsable.test(name) ? name : "")
+        .map(name -> name.length() <= DataSpec.MAX_NAME_CHARS && isUsable.test(name) ? name : "")
         .forEach(name -> labels.add(name, () -> ""));
     return labels.build();
   }
@@ -337,10 +337,10 @@ public record Labels(
       }
       Integer known = numbers.get(name);
       if (known == null) {
-        if (name.length() > DataSpec.LONGEST_NAME) {
+        if (name.length() > DataSpec.MAX_NAME_CHARS) {
           throw new DataFormatException(
               "%sThe name of the class has %d characters; it may have at most %d.",
-              place.get(), name.length(), DataSpec.LONGEST_NAME);
+              place.get(), name.length(), DataSpec.MAX_NAME_CHARS);
         }
         known = classes.size();
         numbers.put(name, known);

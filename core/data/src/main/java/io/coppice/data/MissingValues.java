@@ -15,25 +15,25 @@ import java.util.stream.Stream;
 public record MissingValues(Set<String> words, Set<Float> numbers) {
 
   /** What tools write. A dash or 'none' may be a class, so they are not missing. */
-  private static final Set<String> USUAL =
+  private static final Set<String> DEFAULT_WORDS =
       Set.of("?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!");
 
   /** Words that may be classes or categories, but mean nothing in a column of numbers. */
   private static final Set<String> NO_NUMBERS =
       Set.of("-", "--", "\u2013", "\u2014", ".", "..", "*", "none", "unknown", "missing", "k.a.");
 
-  private static final int LONGEST_USUAL = 7;
+  private static final int MAX_DEFAULT_WORD_CHARS = 7;
 
   /** Whether a word means a missing value where all other cells are numbers. */
   public static boolean isNoNumber(String text) {
-    return text.length() <= LONGEST_USUAL
+    return text.length() <= MAX_DEFAULT_WORD_CHARS
         && !Character.isDigit(text.charAt(0)) // most cells, and this is quick
         && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
   }
 
   /** The usual ones and others. */
   public static MissingValues with(List<String> own) {
-    Set<String> words = new HashSet<>(USUAL);
+    Set<String> words = new HashSet<>(DEFAULT_WORDS);
     Set<Float> numbers = new HashSet<>();
     for (String text : own) {
       float number = Notation.POINT.number(text);
@@ -59,8 +59,8 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
     if (text.isEmpty()) {
       return true;
     }
-    boolean isUsual = text.length() <= LONGEST_USUAL && !Character.isDigit(text.charAt(0));
-    return (isUsual || words.size() > USUAL.size())
+    boolean isUsual = text.length() <= MAX_DEFAULT_WORD_CHARS && !Character.isDigit(text.charAt(0));
+    return (isUsual || words.size() > DEFAULT_WORDS.size())
         && words.contains(text.toLowerCase(Locale.ROOT));
   }
 
@@ -73,7 +73,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
   public List<String> listed() {
     return Stream.concat(
             codes().stream().map(Notation::plain),
-            words.stream().filter(word -> !USUAL.contains(word)).sorted())
+            words.stream().filter(word -> !DEFAULT_WORDS.contains(word)).sorted())
         .toList();
   }
 

@@ -54,7 +54,7 @@ public final class Moments {
    * @param persons of each number
    * @return none if fewer than five people have one
    */
-  public static double[] withoutWild(double[] numbers, long[] persons) {
+  public static double[] withoutOutliers(double[] numbers, long[] persons) {
     return Bounds.of(i -> numbers[i], persons).map(Bounds::widened).stream()
         .flatMapToDouble(
             usual -> Arrays.stream(numbers).filter(x -> usual.clamp((float) x) == (float) x))

@@ -14,7 +14,7 @@ public enum Notation {
   private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|CHF|EUR|GBP|USD)*";
 
   /** No number has more characters. Searching longer texts could take hours. */
-  private static final int LONGEST = 100;
+  private static final int MAX_CHARS = 100;
 
   private static final int MAX_FAST_DIGITS = 15;
   private static final double[] POWERS = {
@@ -107,7 +107,7 @@ public enum Notation {
   }
 
   private double general(String text) {
-    if (text.length() > LONGEST) {
+    if (text.length() > MAX_CHARS) {
       return Double.NaN;
     }
     if (text.chars().noneMatch(c -> c >= '0' && c <= '9')) {

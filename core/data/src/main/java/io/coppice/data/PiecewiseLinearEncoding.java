@@ -38,7 +38,7 @@ public record PiecewiseLinearEncoding(
   private static final int ROWS_PER_INPUT = 16;
 
   /** Euclidean length of a column's inputs. Longer ones let single rows dominate a step. */
-  private static final double LONGEST = 5;
+  private static final double MAX_NORM = 5;
 
   /**
    * @throws IllegalArgumentException if the lists do not match, or inputs could be large
@@ -95,7 +95,7 @@ public record PiecewiseLinearEncoding(
       squares += 1 - 2 * mean;
       most = Math.max(most, squares);
     }
-    return Math.sqrt(most) / LONGEST;
+    return Math.sqrt(most) / MAX_NORM;
   }
 
   /**

@@ -37,6 +37,6 @@ public record Proposal(DataSpec spec, List<Diagnostic> notes) {
     Arrays.setAll(numbers, i -> Double.parseDouble(known.className(i)));
     boolean isTrial = numbers.length < RareValueSuppression.MIN_COUNTED;
     return spec.predicting(
-        Moments.target(isTrial ? numbers : Moments.withoutWild(numbers, known.sources())));
+        Moments.target(isTrial ? numbers : Moments.withoutOutliers(numbers, known.sources())));
   }
 }

@@ -36,7 +36,7 @@ public final class RareValueSuppression {
   public static final int MIN_COUNTED = 20;
 
   /** Inputs up to this size do not make training diverge. */
-  private static final float HARMLESS = 10;
+  private static final float MAX_SAFE_INPUT = 10;
 
   private RareValueSuppression() {}
 
@@ -81,11 +81,11 @@ public final class RareValueSuppression {
    *
    * @param fitted as inputs of the run's network
    */
-  public static Dataset withoutWildValues(Dataset fitted) {
-    return withoutWildValues(fitted, bounds -> bounds.widened().including(HARMLESS));
+  public static Dataset clipOutliers(Dataset fitted) {
+    return clipOutliers(fitted, bounds -> bounds.widened().including(MAX_SAFE_INPUT));
   }
 
-  static Dataset withoutWildValues(Dataset data, UnaryOperator<Bounds> limits) {
+  static Dataset clipOutliers(Dataset data, UnaryOperator<Bounds> limits) {
     return data.height() > 1 || data.size() < RareValueSuppression.MIN_COUNTED
         ? data
         : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");

@@ -110,7 +110,7 @@ public interface Samples {
     if (!areImages()) {
       Labels.noteNumbered(classes, notes);
     }
-    return DataSpec.ofClasses(classes).scaledBy(usualScaling(data));
+    return DataSpec.ofClasses(classes).scaledBy(defaultScaling(data));
   }
 
   /** What people call a channel: for a table, its file and column. */
@@ -128,8 +128,8 @@ public interface Samples {
   }
 
   /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
-  default PixelScaling usualScaling(Dataset data) {
-    return Moments.of(RareValueSuppression.withoutWildValues(data, Bounds::widened));
+  default PixelScaling defaultScaling(Dataset data) {
+    return Moments.of(RareValueSuppression.clipOutliers(data, Bounds::widened));
   }
 
   /**
@@ -159,10 +159,11 @@ public interface Samples {
   /**
    * One byte per value, as in a file; 255 becomes 1.
    *
-   * @param usual what runs on published data usually do; empty for other images
+   * @param defaultScaling what runs on published data usually do; empty for other images
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> usual) implements Samples {
+  record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> defaultScaling)
+      implements Samples {
 
     private static final float[] FRACTIONS = new float[256];
 
@@ -177,8 +178,8 @@ public interface Samples {
     }
 
     @Override
-    public PixelScaling usualScaling(Dataset data) {
-      return usual.orElse(PixelScaling.none(data.channels()));
+    public PixelScaling defaultScaling(Dataset data) {
+      return defaultScaling.orElse(PixelScaling.none(data.channels()));
     }
 
     @Override

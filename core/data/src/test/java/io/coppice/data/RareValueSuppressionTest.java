@@ -258,7 +258,7 @@ class RareValueSuppressionTest {
     Dataset data = table("x,label", 200, i -> i == 7 ? "1e9,1e9" : i + ".5," + i + ".5");
     assertThat(data.spec().target().orElseThrow().deviation()).isBetween(50.0, 60.0);
     Dataset fitted = data.preprocess(data.spec().withoutRamps());
-    Dataset used = RareValueSuppression.withoutWildValues(fitted);
+    Dataset used = RareValueSuppression.clipOutliers(fitted);
     assertThat(inputs(used, 7)).containsExactly(10f);
     assertThat(used.targetValue(7)).isEqualTo(10f);
     assertThat(inputs(used, 199)).isEqualTo(inputs(fitted, 199));

@@ -12,7 +12,7 @@ public record KernelPolicy(double crossover) {
    * Where sparse and dense are about equally fast in the larger layers (docs/architecture.md). The
    * same on all machines, so that a seed always gives the same model.
    */
-  public static final KernelPolicy USUAL = new KernelPolicy(0.45);
+  public static final KernelPolicy DEFAULT = new KernelPolicy(0.45);
 
   /** Every layer with all its weights. */
   public static final KernelPolicy DENSE = new KernelPolicy(-1);

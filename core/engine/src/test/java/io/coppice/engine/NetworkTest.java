@@ -526,7 +526,7 @@ class NetworkTest {
     float[] used = parameters.clone();
     mask.zeroPruned(used);
     double[] expected = new ReferenceNetwork(architecture.stack(), used).infer(doubles(images));
-    for (KernelPolicy policy : List.of(KernelPolicy.USUAL, KernelPolicy.DENSE)) {
+    for (KernelPolicy policy : List.of(KernelPolicy.DEFAULT, KernelPolicy.DENSE)) {
       float[] logits = new float[30];
       try (Network network = Network.forInference(architecture.stack(), 3, policy)) {
         network.load(parameters, mask);
@@ -577,9 +577,9 @@ class NetworkTest {
   @Test
   void rejectsInputThatDoesNotFit() {
     LayerStack stack = new Architecture("mlp", 1, 6, 6, 3).stack();
-    assertThatThrownBy(() -> Network.forTraining(stack, 0, KernelPolicy.USUAL))
+    assertThatThrownBy(() -> Network.forTraining(stack, 0, KernelPolicy.DEFAULT))
         .hasMessage("A batch needs at least 1 sample, not 0.");
-    try (Network network = Network.forInference(stack, 1, KernelPolicy.USUAL)) {
+    try (Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT)) {
       assertThatThrownBy(() -> network.load(new float[3], Mask.full(stack.layout())))
           .hasMessageContaining("parameters, not 3.");
       assertThatThrownBy(() -> network.train(new float[3], 1, Collect.NOTHING))

@@ -26,7 +26,7 @@ final class CoalitionDefaults {
    * The keepers of a large coalition. Each further one adds noise, and halts the run while it is
    * away.
    */
-  static final int USUAL_KEEPERS = 3;
+  static final int DEFAULT_KEEPERS = 3;
 
   /** 64 kbit/s. */
   private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;
@@ -104,20 +104,21 @@ final class CoalitionDefaults {
         .get(KEEPERS)
         .orElseGet(
             () ->
-                usualKeepers(
+                defaultKeepers(
                     draft.facts().members().map(Facts.Members::names).orElse(List.of()),
                     draft.facts().previous().map(Facts.Previous::latest)));
   }
 
   /** A series keeps its keepers, because owners have agreed to them. */
-  private static List<String> usualKeepers(List<String> partners, Optional<RunDefinition> earlier) {
+  private static List<String> defaultKeepers(
+      List<String> partners, Optional<RunDefinition> earlier) {
     return earlier
         .filter(run -> run.keepers().size() < run.partners().size())
         .map(run -> partners.stream().filter(run.keepers()::contains).toList())
         .filter(staying -> staying.size() >= DefinitionValidator.MIN_KEEPERS)
         .orElse(
             partners.size() > DefinitionValidator.MAX_KEEPERS
-                ? partners.subList(0, USUAL_KEEPERS)
+                ? partners.subList(0, DEFAULT_KEEPERS)
                 : partners);
   }
 

@@ -294,7 +294,7 @@ public final class Continuation {
         dropped.add(ALGORITHM);
       }
     }
-    if (RunDefinition.isSteered(run) && !TableDefaults.continues(draft)) {
+    if (RunDefinition.usesValidation(run) && !TableDefaults.continues(draft)) {
       dropped.addAll(List.of(ALGORITHM, Settings.WIDTH, Settings.MAX_WIDTH));
     }
     if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
@@ -332,7 +332,7 @@ public final class Continuation {
             .with(ROUNDS, rounds)
             .with(LEARNING_RATE, (double) run.learningRate(next))
             .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
-    if (run.isSteered()) {
+    if (run.usesValidation()) {
       return rest;
     }
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
@@ -378,8 +378,7 @@ public final class Continuation {
     }
     DataSpec spec = old.with(classes, shares);
     int outputs = spec.outputs();
-    draft.propose(
-        spec.areNumbered() && !earlier.isComputable() ? spec.with(List.of(), shares) : spec);
+    draft.propose(spec.areNumbered() && !earlier.hasLayers() ? spec.with(List.of(), shares) : spec);
     draft.choose(CLASSES, outputs, "those of the earlier run, and any new ones");
     draft.startFrom(
         ContinuedModel.toLog(
@@ -389,7 +388,7 @@ public final class Continuation {
     }
     boolean cutsAgain =
         policy(draft, earlier.definition()).equals(UnitPruning.NAME)
-            && earlier.isComputable()
+            && earlier.hasLayers()
             && (isCut(earlier.definition())
                 || UnitPruning.isCut(earlier.architecture(), previous.mask()));
     if (cutsAgain) {

@@ -24,7 +24,7 @@ import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -175,7 +175,7 @@ public final class DataDefaults {
   static boolean hasOtherNetwork(RunDraft draft) {
     return !NoiseDefaults.suit(draft)
         && (draft.given().has(FILE)
-            || !List.of("tabular", Steering.NETWORK, NoiseDefaults.SHALLOW)
+            || !List.of("tabular", RoundControl.NETWORK, NoiseDefaults.SHALLOW)
                 .contains(draft.given().get(NETWORK).orElse("tabular")));
   }
 
@@ -292,15 +292,15 @@ public final class DataDefaults {
         "--data",
         () ->
             input(given)
-                .or(() -> usualInput(data, given))
+                .or(() -> defaultInput(data, given))
                 .map(input -> data.shaped(input, given.data("pictures").imageFit()))
                 .orElse(data));
   }
 
   /** With larger images, LeNet-5's first linear layer grows until it learns them by heart. */
-  private static Optional<Shape> usualInput(Dataset data, Overrides given) {
+  private static Optional<Shape> defaultInput(Dataset data, Overrides given) {
     if (takesMobileNet(data, given)) {
-      return Optional.of(MobileNet.USUAL_INPUT);
+      return Optional.of(MobileNet.DEFAULT_INPUT);
     }
     int side = Math.min(data.height(), data.width());
     return data.areResizable() && side >= PHOTO && given.get(NETWORK).equals(Optional.of("lenet5"))

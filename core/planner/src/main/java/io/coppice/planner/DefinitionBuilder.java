@@ -115,7 +115,7 @@ record DefinitionBuilder(RunDraft draft) {
     run.setEncoding(new Encodings());
     // Columns that were written by hand have no ramps.
     boolean wantsRamps =
-        draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.isSteered());
+        draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.usesValidation());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
     run.getPruning()
         .setPolicy(

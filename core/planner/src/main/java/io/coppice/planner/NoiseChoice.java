@@ -173,7 +173,7 @@ public record NoiseChoice(
   }
 
   private UserError stop(String why, double wanted) {
-    double rest = Math.min(NoiseTerms.USUAL_LIMIT, epsilonOf(left()));
+    double rest = Math.min(NoiseTerms.DEFAULT_LIMIT, epsilonOf(left()));
     List<String> lines =
         new ArrayList<>(List.of(why + " No training was started. You can continue in these ways:"));
     if (rest >= MIN_EPSILON) {
@@ -219,7 +219,7 @@ public record NoiseChoice(
       return "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one."
           .formatted(
               Figures.count(
-                  (long) (muSquared(NoiseTerms.USUAL_LIMIT) / muSquared(epsilon)), "run"));
+                  (long) (muSquared(NoiseTerms.DEFAULT_LIMIT) / muSquared(epsilon)), "run"));
     }
     if (runs < 1) {
       return "This run exceeds the privacy budget of %s. Each owner is asked to raise its limit."
@@ -262,7 +262,7 @@ public record NoiseChoice(
   private double smallestLimit() {
     return partners.values().stream()
         .mapToDouble(NoiseTerms::limit)
-        .reduce(NoiseTerms.USUAL_LIMIT, Math::min);
+        .reduce(NoiseTerms.DEFAULT_LIMIT, Math::min);
   }
 
   /** Rounded down to a tenth. */

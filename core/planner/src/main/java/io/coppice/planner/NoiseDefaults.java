@@ -27,7 +27,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -43,7 +43,8 @@ public final class NoiseDefaults {
   static final String SHALLOW = "shallow";
 
   /** Wider networks need the smaller steps of plain DP-SGD. */
-  private static final Set<String> SMALL = Set.of("logistic", SHALLOW, "tabular", Steering.NETWORK);
+  private static final Set<String> SMALL =
+      Set.of("logistic", SHALLOW, "tabular", RoundControl.NETWORK);
 
   /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
   private static final int FOR_HIDDEN_LAYER = 1000;

@@ -144,7 +144,7 @@ final class Pretrained {
   }
 
   private static Backbone mobileNet(RunDraft draft) {
-    Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.USUAL_INPUT);
+    Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.DEFAULT_INPUT);
     if (draft.facts().purpose() == Purpose.CHECK) {
       return MobileNet.withoutWeights(input);
     }
@@ -167,7 +167,7 @@ final class Pretrained {
   static Optional<String> note(RunDraft draft) {
     String head = "a new head for %d classes.".formatted(classes(draft).size());
     if (isMobileNet(draft)) {
-      Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.USUAL_INPUT);
+      Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.DEFAULT_INPUT);
       return Optional.of(
           "The network is Google's MobileNet, pretrained on ImageNet, with %s It sees %s in %d x %d pixels; data.pictures changes that."
               .formatted(

@@ -49,7 +49,7 @@ final class PruningDefaults {
   static void choose(RunDraft draft) {
     if (!draft.given().trainsNetwork()
         || draft.solves()
-        || draft.isSteered()
+        || draft.usesValidation()
         || draft.chosen(POLICY).isPresent()) {
       return;
     }
@@ -96,7 +96,7 @@ final class PruningDefaults {
         && (FineTuning.isExported(run) || ImportedNetwork.density(run) < 1)) {
       return none("the model is trained or pruned already, so it keeps its size");
     }
-    if (!ImportedNetwork.isComputable(run)) {
+    if (!ImportedNetwork.hasLayers(run)) {
       return fallback(run, "cutting units needs the network's layers as an ONNX file");
     }
     Architecture network = RunDefinition.architecture(run);
@@ -200,8 +200,6 @@ final class PruningDefaults {
                 Figures.count(run.decisions().count(), "pruning step"),
                 Figures.count(rounds, "round"),
                 saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",
-                run.isComputable() && rounds >= UnitPruning.MIN_ROUNDS
-                    ? ", or --pruning units"
-                    : ""));
+                run.hasLayers() && rounds >= UnitPruning.MIN_ROUNDS ? ", or --pruning units" : ""));
   }
 }

@@ -84,7 +84,7 @@ public final class Recipe {
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
     Stream.of("fedavg", RunDefinition.TABLE_ALGORITHM, "solve")
         .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
-    if (run.continuesFrom().isPresent() || run.isSteered() || run.algorithm().solvesHead()) {
+    if (run.continuesFrom().isPresent() || run.usesValidation() || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
     } else if (run.algorithm().trainsNetwork()) {
       choices.addAll(PruningDefaults.of(definition));
@@ -100,7 +100,8 @@ public final class Recipe {
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead
     }
-    if (run.isSteered() && (setting.equals(Settings.MAX_WIDTH) || setting.equals(Settings.WIDTH))) {
+    if (run.usesValidation()
+        && (setting.equals(Settings.MAX_WIDTH) || setting.equals(Settings.WIDTH))) {
       // A narrower network shows less, and the first rounds from fresh weights show the most.
       return setting.equals(Settings.MAX_WIDTH)
           || run.continuesFrom().isPresent()

@@ -204,8 +204,8 @@ final class RunDraft {
     return algorithm().solvesHead();
   }
 
-  /** See {@link RunDefinition#isSteered}. */
-  boolean isSteered() {
+  /** See {@link RunDefinition#usesValidation}. */
+  boolean usesValidation() {
     return algorithm().name().equals(RunDefinition.TABLE_ALGORITHM);
   }
 

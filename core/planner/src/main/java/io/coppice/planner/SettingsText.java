@@ -9,7 +9,7 @@ import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Privacy;
@@ -63,7 +63,7 @@ public final class SettingsText {
     DataSpec data = run.dataSpec();
     String task =
         data.columns().isEmpty()
-            ? data.classes().isEmpty() || !run.isComputable() // only its script knows the classes
+            ? data.classes().isEmpty() || !run.hasLayers() // only its script knows the classes
                 ? ""
                 : ", to tell " + data.classes().size() + " classes apart"
             : ", to predict '%s' from %s"
@@ -76,13 +76,13 @@ public final class SettingsText {
                 Figures.count(agents, "agent"),
                 agents == 1 ? "trains" : "train",
                 own.getArchitecture().getNetwork(),
-                run.isSteered()
+                run.usesValidation()
                     ? own.getPruning().getWidth() + " neurons per layer"
                     : Figures.count(run.layout().size(), "parameter"),
-                own.getEvaluation().getPatience() > 0 || run.isSteered() ? "up to " : "",
+                own.getEvaluation().getPatience() > 0 || run.usesValidation() ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
                 task),
-        Steering.maySize(run, 0) && run.isSteered()
+        RoundControl.maySize(run, 0) && run.usesValidation()
             ? "The partners' validation decides its width, up to %d (--max-width)."
                 .formatted(own.getPruning().getMaxWidth())
             : pruning(own.getPruning(), run.continuesFrom().isPresent()));

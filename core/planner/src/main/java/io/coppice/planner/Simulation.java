@@ -41,13 +41,13 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites) {
     if (hasSites()) {
       return new Choice<>(AGENTS, sites.size(), "one for each site");
     }
-    Choice<Integer> usual =
+    Choice<Integer> defaultChoice =
         samples < TrainingDefaults.SMALL
             ? new Choice<>(AGENTS, 3, "fewer than 1,000 samples")
             : new Choice<>(AGENTS, 10, "at least 1,000 samples");
-    return groups < usual.value()
+    return groups < defaultChoice.value()
         ? new Choice<>(AGENTS, groups, "one for each group of samples")
-        : usual;
+        : defaultChoice;
   }
 
   /** The sites with fewer samples than this, each with its size. */
@@ -82,7 +82,7 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites) {
               members ->
                   draft.choose(
                       Settings.KEEPERS,
-                      members.names().subList(0, CoalitionDefaults.USUAL_KEEPERS),
+                      members.names().subList(0, CoalitionDefaults.DEFAULT_KEEPERS),
                       "as with so many partners"));
     }
     if (draft.isPrivate() && shares < Settings.MIN_PARTNERS) {

@@ -20,7 +20,7 @@ import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.DataSettings;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
@@ -36,14 +36,16 @@ final class TableDefaults {
   static void choose(RunDraft draft) {
     Overrides given = draft.given();
     boolean isWanted =
-        isTable(draft) || draft.is(POLICY, WidthPolicy.NAME) || draft.is(NETWORK, Steering.NETWORK);
+        isTable(draft)
+            || draft.is(POLICY, WidthPolicy.NAME)
+            || draft.is(NETWORK, RoundControl.NETWORK);
     // The runs of a comparison must differ only in their policy.
     boolean isFree = !draft.continues() && draft.facts().purpose() != Purpose.COMPARISON;
     if (isFree && isWanted && suit(draft)) {
       draft.choose(
           ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
     }
-    if (draft.isSteered() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
+    if (draft.usesValidation() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
       draft.propose(draft.proposed().withLinearInputs());
     }
   }
@@ -77,7 +79,7 @@ final class TableDefaults {
     return !draft.hasDifferentialPrivacy()
         && !given.has(FILE)
         && given.get(ALGORITHM).stream().allMatch(RunDefinition.TABLE_ALGORITHM::equals)
-        && given.get(NETWORK).stream().allMatch(Steering.NETWORK::equals)
+        && given.get(NETWORK).stream().allMatch(RoundControl.NETWORK::equals)
         && given.get(POLICY).stream()
             .allMatch(List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING)::contains);
   }
@@ -113,7 +115,7 @@ final class TableDefaults {
    */
   static boolean continues(RunDraft draft) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
-    return previous.latest().isSteered() && previous.source().isSteered() && suit(draft);
+    return previous.latest().usesValidation() && previous.source().usesValidation() && suit(draft);
   }
 
   /**
@@ -135,7 +137,7 @@ final class TableDefaults {
           Math.clamp(
               (long) previous.latest().samplesPerRound() * outputs / before, 1, Integer.MAX_VALUE);
       TrainingDefaults.chooseSteps(draft, TrainingDefaults.batch(ofAgent), ofAgent, 1, why);
-      draft.choose(ROUNDS, Math.max(earlier.getRounds(), Steering.MAX_ROUNDS), why);
+      draft.choose(ROUNDS, Math.max(earlier.getRounds(), RoundControl.MAX_ROUNDS), why);
       double decay =
           earlier.getTraining().getWeightDecay() * decayOfClasses(outputs) / decayOfClasses(before);
       draft.choose(WEIGHT_DECAY, Moments.rounded(decay, 2), why);

@@ -20,7 +20,7 @@ import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
@@ -45,7 +45,7 @@ public final class TrainingDefaults {
   private static final int MIN_STEPS = 20;
   private static final int MAX_STEPS_PER_EPOCH = 50;
   private static final int SHORT_RUN = 30;
-  private static final int USUAL_RUN = Steering.MAX_ROUNDS;
+  private static final int DEFAULT_ROUNDS = RoundControl.MAX_ROUNDS;
   private static final double LARGEST_DECAY = 0.03;
 
   /** Pixels on each side. */
@@ -104,7 +104,7 @@ public final class TrainingDefaults {
       return;
     }
     boolean isTable = data.height() == 1;
-    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.isSteered()) {
+    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.usesValidation()) {
       draft.choose(
           NETWORK,
           network(areRows(data), data.channels(), data.height(), data.width()),
@@ -114,10 +114,10 @@ public final class TrainingDefaults {
     }
     draft.choose(
         ROUNDS,
-        samples < SMALL ? SHORT_RUN : USUAL_RUN,
+        samples < SMALL ? SHORT_RUN : DEFAULT_ROUNDS,
         !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
     draft.choose(INITIAL_PRUNING, false, "the network is small");
-    if (draft.isSteered() && samples < SMALL) {
+    if (draft.usesValidation() && samples < SMALL) {
       draft.choose(
           WIDTH,
           Math.min(32, draft.get(MAX_WIDTH).orElse(32)),
@@ -137,7 +137,7 @@ public final class TrainingDefaults {
     if (areRows(data) && !DataDefaults.hasOtherNetwork(draft)) {
       double decay =
           Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
-              * (draft.isSteered()
+              * (draft.usesValidation()
                   ? TableDefaults.decayOfClasses(data.classes())
                   : WeightDecay.ofClasses(data.classes()));
       draft.choose(
@@ -179,7 +179,7 @@ public final class TrainingDefaults {
     Map<Setting<?>, Boolean> isChosen =
         Map.of(
             ROUNDS,
-            List.of(SHORT_RUN, USUAL_RUN).contains(definition.getRounds()),
+            List.of(SHORT_RUN, DEFAULT_ROUNDS).contains(definition.getRounds()),
             BATCH,
             BATCH_SIZES.containsValue(training.getBatchSize()),
             LOCAL_STEPS,
@@ -205,7 +205,7 @@ public final class TrainingDefaults {
    */
   static void choosePatience(RunDraft draft) {
     if (draft.chosen(EVALUATION_PATIENCE).isPresent()
-        || draft.isSteered()
+        || draft.usesValidation()
         || draft.continues()
         || draft.hasDifferentialPrivacy()
         || draft.solves()
@@ -214,7 +214,7 @@ public final class TrainingDefaults {
     }
     TrainingRun run = new DefinitionBuilder(draft).before(EVALUATION_PATIENCE);
     if (!draft.isChanged(ROUNDS, run)
-        && ImportedNetwork.isComputable(run)
+        && ImportedNetwork.hasLayers(run)
         && run.getEvaluation().getMode() == EvaluationMode.CENTRAL) {
       draft.choose(
           EVALUATION_PATIENCE,

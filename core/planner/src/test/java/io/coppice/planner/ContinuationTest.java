@@ -87,7 +87,7 @@ class ContinuationTest {
     IntStream.range(2, 12).forEach(_ -> next(""));
 
     assertThat(run.definition().getModel()).isEqualTo(second);
-    assertThat(run.isComputable()).isEqualTo(ImportedNetwork.isComputable(first));
+    assertThat(run.hasLayers()).isEqualTo(ImportedNetwork.hasLayers(first));
     assertThat(mask.density()).as("active weights stay active, although they are 0").isOne();
     assertThat(run.definition().getSeed()).isEqualTo(11);
     assertThat(

@@ -226,7 +226,7 @@ class PretrainedTest {
     ParameterTensor head = layout.prunable().getLast();
     IntStream.range(0, head.size())
         .forEach(i -> parameters[head.offset() + i] = i % 257 == 0 ? 1 : 0);
-    float[] input = new float[MobileNet.USUAL_INPUT.size()];
+    float[] input = new float[MobileNet.DEFAULT_INPUT.size()];
     IntStream.range(0, input.length).forEach(i -> input[i] = i % 251 / 250f);
 
     try (Predictor predictor =

@@ -83,7 +83,7 @@ public record AgentData(
     if (!run.isPrivate()) {
       return with(
           run,
-          RareValueSuppression.withoutWildValues(rows.training(fitted)),
+          RareValueSuppression.clipOutliers(rows.training(fitted)),
           Optional.of(rows.validation(fitted)).filter(own -> own.people() >= MIN_VALIDATED));
     }
     if (run.hasDifferentialPrivacy()) {

@@ -102,7 +102,7 @@ public final class ImportedNetwork {
    * Whether Coppice has layers for a run's network. Otherwise only agents that know it can train
    * and evaluate it. Sums, masks and audit only need its layout.
    */
-  public static boolean isComputable(TrainingRun run) {
+  public static boolean hasLayers(TrainingRun run) {
     return Algorithm.of(run).trainsNetwork()
         && (isBuiltIn(run) || run.getModel().getOnnx() != null);
   }

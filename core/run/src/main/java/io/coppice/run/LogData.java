@@ -55,7 +55,7 @@ public final class LogData {
         data.getMeans(),
         data.getDeviations(),
         data.getLeftOut(),
-        Optional.of(images).filter(format -> !format.equals(ImageFormat.USUAL)),
+        Optional.of(images).filter(format -> !format.equals(ImageFormat.DEFAULT)),
         Optional.ofNullable(data.getTargetMean())
             .map(mean -> new Target(mean, data.getTargetDeviation(), data.getTargetUnit())),
         data.getLabelGaps());
@@ -91,7 +91,7 @@ public final class LogData {
 
   /** Writes it for a definition. */
   public static DataDefinition write(DataSpec spec) {
-    ImageFormat images = spec.pictures().orElse(ImageFormat.USUAL);
+    ImageFormat images = spec.pictures().orElse(ImageFormat.DEFAULT);
     return DataDefinition.newBuilder()
         .setLabel(spec.label().orElse(""))
         .setLabelGaps(spec.labelGaps())

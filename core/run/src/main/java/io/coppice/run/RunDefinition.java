@@ -103,7 +103,7 @@ public record RunDefinition(
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
 
-  /** The algorithm of {@linkplain #isSteered steered} runs. */
+  /** The algorithm of {@linkplain #usesValidation steered} runs. */
   public static final String TABLE_ALGORITHM = "fedavg-table";
 
   /**
@@ -187,8 +187,8 @@ public record RunDefinition(
   }
 
   /** Whether Coppice has layers for the network; otherwise only some agents know it. */
-  public boolean isComputable() {
-    return ImportedNetwork.isComputable(definition);
+  public boolean hasLayers() {
+    return ImportedNetwork.hasLayers(definition);
   }
 
   /** What the run computes. */
@@ -249,13 +249,13 @@ public record RunDefinition(
    * Whether a round asks one agent alone, which also proposes the next mask. Each opening of such a
    * round forgets the earlier attempts.
    */
-  public static boolean isProposal(int round) {
+  public static boolean isInitialPruning(int round) {
     return round == INITIAL_PRUNING_ROUND;
   }
 
   /** Milliseconds from the opening of a round to its deadline. */
   public static long deadlineMillis(TrainingRun run, int round) {
-    return isProposal(round) && run.getInitialPruning() != null
+    return isInitialPruning(round) && run.getInitialPruning() != null
         ? run.getInitialPruning().getDeadlineMillis()
         : run.getParticipation().getDeadlineMillis();
   }
@@ -302,18 +302,18 @@ public record RunDefinition(
   }
 
   /** Whether validation sums in every round decide the learning rate, the width and the end. */
-  public boolean isSteered() {
-    return isSteered(definition);
+  public boolean usesValidation() {
+    return usesValidation(definition);
   }
 
-  /** Like {@link #isSteered()}, for a definition that may be incomplete. */
-  public static boolean isSteered(TrainingRun run) {
+  /** Like {@link #usesValidation()}, for a definition that may be incomplete. */
+  public static boolean usesValidation(TrainingRun run) {
     return TABLE_ALGORITHM.equals(run.getAlgorithm());
   }
 
   /** Whether agents set rows aside to validate the model, with or without noise. */
   public boolean holdsOut() {
-    return isSteered() || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
+    return usesValidation() || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
   }
 
   /** The round of another run that this one continues from, if any. */
@@ -616,7 +616,7 @@ public record RunDefinition(
 
   /** Whether agents upload something for a mask decision after this round. */
   public boolean uploadsIn(int round) {
-    return (isSteered() || upload() != DecisionUpload.NOTHING) && decisions().contains(round);
+    return (usesValidation() || upload() != DecisionUpload.NOTHING) && decisions().contains(round);
   }
 
   /** Whether the policy is {@link #NO_PRUNING}. */
@@ -641,7 +641,7 @@ public record RunDefinition(
   /** Trains the run's network without pruning, and without the others. */
   public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
     Mask mask =
-        isSteered()
+        usesValidation()
             ? UnitMasks.ofWidth(
                 architecture().stack(), Math.min(SOLO_WIDTH, definition.getPruning().getMaxWidth()))
             : Mask.full(layout());
@@ -653,7 +653,7 @@ public record RunDefinition(
    * are not clipped.
    */
   public double soloLearningRate() {
-    return isSteered()
+    return usesValidation()
         ? Math.min(learningRate(0), architecture().predictsNumber() ? 0.05 : 0.1)
         : learningRate(0);
   }
@@ -724,7 +724,7 @@ public record RunDefinition(
 
   /** The scheduled step size. In a steered run, it falls linearly to 0 in the second half. */
   public double learningRate(int round) {
-    double schedule = isSteered() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
+    double schedule = usesValidation() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
     return schedule
         * definition.getTraining().getLearningRate()
         * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));

@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class HealthServer implements AutoCloseable {
 
-  public static final int USUAL_PORT = 8084;
+  public static final int DEFAULT_PORT = 8084;
 
   /** The media type of {@link #scrape}. */
   public static final String METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
@@ -119,7 +119,7 @@ public final class HealthServer implements AutoCloseable {
     try {
       http = listener.listen(host, port, this);
     } catch (BindException taken) {
-      if (port != USUAL_PORT) {
+      if (port != DEFAULT_PORT) {
         throw taken;
       }
       http = listener.listen(host, 0, this);

@@ -18,7 +18,7 @@ public final class PeriodicTasks implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeriodicTasks.class);
 
   /** A task that reads a terminal cannot be interrupted. */
-  private static final Duration LONGEST_STOP = Duration.ofSeconds(3);
+  private static final Duration MAX_STOP_TIME = Duration.ofSeconds(3);
 
   private final List<Thread> threads = new CopyOnWriteArrayList<>();
   private final Consumer<String> onFailure;
@@ -74,7 +74,7 @@ public final class PeriodicTasks implements AutoCloseable {
     threads.forEach(Thread::interrupt);
     try {
       for (Thread thread : threads) {
-        thread.join(LONGEST_STOP);
+        thread.join(MAX_STOP_TIME);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -29,7 +29,7 @@ public abstract class Program implements Callable<Integer> {
       names = "--http-port",
       order = 100,
       paramLabel = "PORT",
-      defaultValue = "" + HealthServer.USUAL_PORT)
+      defaultValue = "" + HealthServer.DEFAULT_PORT)
   private int httpPort;
 
   @Option(names = "--http-host", order = 101, paramLabel = "ADDRESS", defaultValue = "0.0.0.0")

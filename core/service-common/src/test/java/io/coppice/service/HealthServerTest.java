@@ -94,7 +94,7 @@ class HealthServerTest {
   }
 
   @Test
-  void usualPortMayBeTaken() {
+  void defaultPortMayBeTaken() {
     assertThatThrownBy(() -> HealthServer.open(HOST, port))
         .isInstanceOf(UserError.class)
         .hasMessage(
@@ -103,8 +103,8 @@ class HealthServerTest {
             port);
     assertThatThrownBy(() -> HealthServer.open(HOST, 70_000))
         .hasMessage("--http-port is 70000; it must be 0 to 65535.");
-    try (HealthServer first = HealthServer.open(HOST, HealthServer.USUAL_PORT);
-        HealthServer second = HealthServer.open(HOST, HealthServer.USUAL_PORT)) {
+    try (HealthServer first = HealthServer.open(HOST, HealthServer.DEFAULT_PORT);
+        HealthServer second = HealthServer.open(HOST, HealthServer.DEFAULT_PORT)) {
       assertThat(second.port()).isPositive().isNotEqualTo(first.port());
     }
   }

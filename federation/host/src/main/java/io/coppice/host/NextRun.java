@@ -103,7 +103,9 @@ final class NextRun {
             .orElseThrow(
                 () -> UserError.failed("Run %s has no model: try --from last.", earlier.id()));
     validated =
-        earlier.isSteered() ? view.validation().near(round.round()) : view.validation().newest();
+        earlier.usesValidation()
+            ? view.validation().near(round.round())
+            : view.validation().newest();
     try (KafkaEvidence evidence = new KafkaEvidence(log)) {
       link = Lineage.round(evidence, earlier, round.round());
       trained = Lineage.model(evidence, earlier, link, RunVerifier.Options.DEFAULT_THREADS);
@@ -172,7 +174,7 @@ final class NextRun {
 
   /** Returns the classes that the model does not know. Their samples count as mistakes. */
   private List<String> test(Path path, PrintWriter out) {
-    if (!earlier.isComputable()) {
+    if (!earlier.hasLayers()) {
       out.println("Coppice has no layers for its network, so it cannot test it on --data.");
       return List.of();
     }
@@ -237,7 +239,7 @@ final class NextRun {
     // Errors are means over the partners, and depend on the classes.
     if (next.holdsOut()
         && next.partners().equals(earlier.partners())
-        && next.isSteered() == earlier.isSteered()
+        && next.usesValidation() == earlier.usesValidation()
         && next.layout().equals(earlier.layout())) {
       validated
           .filter(ValidationScore::isConclusive)

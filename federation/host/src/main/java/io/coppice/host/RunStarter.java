@@ -322,7 +322,7 @@ public final class RunStarter {
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
       return existing;
     }
-    if (coalition.isPresent() && data.isPresent() && ImportedNetwork.isComputable(run)) {
+    if (coalition.isPresent() && data.isPresent() && ImportedNetwork.hasLayers(run)) {
       coalition.get().testOn(run.getRunId(), data.get());
       details.printf(
           "'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
@@ -339,7 +339,7 @@ public final class RunStarter {
   private Optional<Path> testDataOf(RunDefinition previous, Coalition coalition) {
     Optional<Path> known = coalition.testData(previous.id());
     Optional<Path> data = known.filter(Files::exists);
-    if (data.isEmpty() && previous.isComputable() && (known.isPresent() || !previous.holdsOut())) {
+    if (data.isEmpty() && previous.hasLayers() && (known.isPresent() || !previous.holdsOut())) {
       out.println(
           Diagnostic.warning(
               "no-test-data",

@@ -15,7 +15,7 @@ import java.util.Map;
 public final class PageServer implements AutoCloseable {
 
   /** The default port, unless another program uses it. */
-  public static final int USUAL_PORT = 8085;
+  public static final int DEFAULT_PORT = 8085;
 
   private static final String LOOPBACK = "127.0.0.1";
 
@@ -26,7 +26,7 @@ public final class PageServer implements AutoCloseable {
   /** Serves browsers on this machine, if possible on the default port. */
   public static PageServer local(EventLog log) {
     try {
-      return new PageServer(log, PageAccess.local(), LOOPBACK, USUAL_PORT);
+      return new PageServer(log, PageAccess.local(), LOOPBACK, DEFAULT_PORT);
     } catch (UserError taken) {
       return new PageServer(log, PageAccess.local(), LOOPBACK, 0);
     }

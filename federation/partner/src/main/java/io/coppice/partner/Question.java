@@ -1,7 +1,7 @@
 package io.coppice.partner;
 
 import io.coppice.consent.RunConsent;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -26,7 +26,8 @@ public sealed interface Question {
 
   /**
    * On the first day: does the owner take part in the private runs of these partners? Without a
-   * trainer, a yes also covers validation sums, and the {@link Steering#LIMITS} of runs on tables.
+   * trainer, a yes also covers validation sums, and the {@link RoundControl#LIMITS} of runs on
+   * tables.
    *
    * @param limit the epsilon of all runs together; 0 if the first run with noise will ask for one
    * @param trustsOperator whether runs without noise may have any settings and weights

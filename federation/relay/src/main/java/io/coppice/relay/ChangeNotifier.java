@@ -32,7 +32,7 @@ final class ChangeNotifier {
     for (int looks = 0; ; looks++) {
       Map<Place, Long> ends = tail.next();
       String now = partnersMark() + ends.values().stream().mapToLong(end -> end).sum();
-      if (!now.equals(seen) || looks == Wire.LONGEST_WAIT_SECONDS) {
+      if (!now.equals(seen) || looks == Wire.MAX_WAIT_SECONDS) {
         return now;
       }
       var _ = tail.read(ends, LOOK);

@@ -299,7 +299,7 @@ final class ClientThrottle implements NettyServerCustomizer {
     /** Keeps one byte more than is allowed, so {@link Request} can refuse it with a sentence. */
     private void add(ChannelHandlerContext context, HttpContent content) {
       boolean isUpload = client.pool != strangers && head.uri().startsWith("/v1/writes/");
-      int text = client.pool == strangers ? Request.STRANGERS_BODY : Request.LONGEST_TEXT;
+      int text = client.pool == strangers ? Request.STRANGERS_BODY : Request.MAX_TEXT_BYTES;
       int most = isUpload ? Request.LARGEST_BODY : text;
       int length = Math.min(content.content().readableBytes(), most + 1 - received);
       if (length > 0 && !hold(length)) {

@@ -28,9 +28,9 @@ import java.util.Properties;
 public record Coalition(Path directory, URI address) {
 
   /** Where commands look for it. */
-  public static final String USUAL_DIRECTORY = "coalition";
+  public static final String DEFAULT_DIRECTORY = "coalition";
 
-  public static final int USUAL_PORT = 8443;
+  public static final int DEFAULT_PORT = 8443;
 
   private static final String ADDRESS = "address";
   private static final String MOVED = "moved.txt";
@@ -116,7 +116,7 @@ public record Coalition(Path directory, URI address) {
     try {
       URI uri = URI.create(name.contains("://") ? name : "https://" + name);
       if (uri.getHost() != null && uri.getScheme().equals("https") && uri.getPath().isEmpty()) {
-        int port = uri.getPort() < 0 ? USUAL_PORT : uri.getPort();
+        int port = uri.getPort() < 0 ? DEFAULT_PORT : uri.getPort();
         return URI.create("https://" + uri.getHost() + ":" + port);
       }
     } catch (IllegalArgumentException e) {

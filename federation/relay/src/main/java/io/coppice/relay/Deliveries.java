@@ -116,7 +116,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   }
 
   private Duration patience() {
-    return Duration.ofSeconds(Request.number(request.value("wait"), Wire.LONGEST_WAIT_SECONDS));
+    return Duration.ofSeconds(Request.number(request.value("wait"), Wire.MAX_WAIT_SECONDS));
   }
 
   static long bytes(Fetched fetched) {

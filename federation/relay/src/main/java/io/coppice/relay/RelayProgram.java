@@ -18,10 +18,10 @@ public final class RelayProgram extends Program {
   @Option(names = "--name", paramLabel = "HOST[:PORT]", required = true)
   private String name;
 
-  @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.DEFAULT_DIRECTORY)
   private Path directory;
 
-  @Option(names = "--port", paramLabel = "PORT", defaultValue = "" + Coalition.USUAL_PORT)
+  @Option(names = "--port", paramLabel = "PORT", defaultValue = "" + Coalition.DEFAULT_PORT)
   private int port;
 
   @Option(names = "--tls", paramLabel = "true|false", arity = "1", defaultValue = "true")

@@ -272,18 +272,18 @@ public final class RelayServer implements Service {
     return switch (request.route()) {
       case "GET partners" -> bytes(partnerLines());
       case "PUT lost" -> {
-        partners.noteLost(partner.name(), request.text(Request.LONGEST_TEXT));
+        partners.noteLost(partner.name(), request.text(Request.MAX_TEXT_BYTES));
         yield bytes("Noted.");
       }
       case "PUT noise" -> {
-        partners.noteTerms(partner.name(), request.text(Request.LONGEST_TEXT));
+        partners.noteTerms(partner.name(), request.text(Request.MAX_TEXT_BYTES));
         yield bytes("Noted.");
       }
       case "GET news" -> bytes(news.await(request.word(0)));
       case "GET log" -> bytes(topicLines());
       case "GET schemas" -> bytes(schema(request.word(0)));
       case "POST schemas" ->
-          bytes(String.valueOf(schemaId(request.word(0), request.text(Request.LONGEST_TEXT))));
+          bytes(String.valueOf(schemaId(request.word(0), request.text(Request.MAX_TEXT_BYTES))));
       case "GET offsets" ->
           bytes(
               Wire.text(

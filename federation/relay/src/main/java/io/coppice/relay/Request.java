@@ -14,7 +14,7 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
 
   static final int LARGEST_BODY = Wire.PART_BYTES + 1024;
   static final int STRANGERS_BODY = 4 << 10;
-  static final int LONGEST_TEXT = 64 << 10;
+  static final int MAX_TEXT_BYTES = 64 << 10;
   private static final String BEARER = "Bearer ";
 
   static Request of(HttpRequest<?> http, byte[] body) {

@@ -24,7 +24,7 @@ final class Uploads implements AutoCloseable {
   /** How many of a partner's open uploads may exceed {@link Wire#PART_BYTES}. */
   static final int MAX_LARGE = 8;
 
-  private static final Duration LONGEST_SILENCE = Duration.ofHours(1);
+  private static final Duration MAX_SILENCE = Duration.ofHours(1);
 
   /** How long an upload may be silent while its partner needs the place for another one. */
   private static final Duration CROWDED_SILENCE = Duration.ofMinutes(5);
@@ -108,7 +108,7 @@ final class Uploads implements AutoCloseable {
 
   private synchronized Upload open(Id id) throws IOException {
     if (!uploads.containsKey(id)) {
-      forgetSilent(LONGEST_SILENCE, _ -> true);
+      forgetSilent(MAX_SILENCE, _ -> true);
       checkRoom(id.partner(), MAX, _ -> true);
       uploads.put(id, new Upload(new Spool(directory)));
     }

@@ -299,7 +299,7 @@ class ThinLinkTest {
       reader.followSince(List.of(Topic.RUNS), RecordSource.END);
       long news = way.news();
       var poll = CompletableFuture.supplyAsync(() -> reader.poll(Duration.ofMinutes(5)));
-      Thread.sleep(Duration.ofSeconds(Wire.LONGEST_WAIT_SECONDS + 3));
+      Thread.sleep(Duration.ofSeconds(Wire.MAX_WAIT_SECONDS + 3));
       assertThat(poll).isNotDone();
       assertThat(way.news()).isEqualTo(news);
       coalition.invite("newcomer");

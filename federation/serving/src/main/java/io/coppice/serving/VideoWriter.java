@@ -18,7 +18,7 @@ final class VideoWriter implements AutoCloseable {
   private static final int LIVE_RATE = 25;
 
   /** A longer gap, as while a camera is gone, is shortened to this. */
-  private static final long LONGEST_GAP_MILLIS = 2000;
+  private static final long MAX_GAP_MILLIS = 2000;
 
   /** The exit code of an ffmpeg that has got Ctrl-C, too, and has ended its file. */
   private static final int INTERRUPTED = 255;
@@ -46,7 +46,7 @@ final class VideoWriter implements AutoCloseable {
    * @throws UserError if ffmpeg fails
    */
   void write(Frame frame, long millis) throws IOException {
-    long gap = Math.clamp(millis - lastMillis, 1, LONGEST_GAP_MILLIS);
+    long gap = Math.clamp(millis - lastMillis, 1, MAX_GAP_MILLIS);
     lastMillis = millis;
     if (first == null) {
       first = new Frame(frame.width(), frame.height(), frame.rgb().clone());

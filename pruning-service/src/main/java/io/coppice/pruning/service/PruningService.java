@@ -101,7 +101,7 @@ public final class PruningService extends RunService {
         worker("publisher-", run, () -> new RunPublisher(log, run, metrics, historyReaders)));
     Optional<Supplier<Dataset>> testSet = testData.of(run);
     if (testSet.isPresent()
-        && run.isComputable()
+        && run.hasLayers()
         && run.definition().getEvaluation().getMode() == EvaluationMode.CENTRAL) {
       workers.add(
           worker(

@@ -18,7 +18,7 @@ import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
@@ -236,7 +236,7 @@ final class RunPublisher extends RunWorker {
 
   private boolean needsCheckpoint(int round) {
     int every = run.definition().getCheckpointEvery();
-    int distance = run.isSteered() ? every : Math.min(CHECKPOINT_DISTANCE, every);
+    int distance = run.usesValidation() ? every : Math.min(CHECKPOINT_DISTANCE, every);
     return round > follower.state().lastRound() || round - newestCheckpointRound() >= distance;
   }
 
@@ -268,7 +268,7 @@ final class RunPublisher extends RunWorker {
     if (mask != null) {
       mask.setDigest(ContentDigest.of(mask));
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);
-      if (Steering.ends(run, mask)) {
+      if (RoundControl.ends(run, mask)) {
         finish("the partners' validation error has stopped falling");
       }
     }
@@ -320,7 +320,7 @@ final class RunPublisher extends RunWorker {
         publishOnce(new SumSkipped(round));
       }
       follower.fold().noisyScore().ifPresent(score -> publish(round, score));
-      if (RunDefinition.isProposal(round)) {
+      if (RunDefinition.isInitialPruning(round)) {
         due = new Due(folded.closed(), folded.proposed(), null, null);
       } else if (run.newMaskAfter(round)) {
         due = decide(folded);

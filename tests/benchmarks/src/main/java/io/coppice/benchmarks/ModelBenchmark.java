@@ -86,7 +86,7 @@ public class ModelBenchmark {
     trainer = new LocalTrainer(architecture, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
     gathered = new float[model.length];
 
-    inference = Network.forInference(architecture.stack(), 1, KernelPolicy.USUAL);
+    inference = Network.forInference(architecture.stack(), 1, KernelPolicy.DEFAULT);
     inference.load(model, mask);
     sample = new float[samples.sampleSize()];
     samples.copySample(0, sample, 0);

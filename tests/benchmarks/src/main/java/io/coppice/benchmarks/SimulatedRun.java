@@ -23,7 +23,7 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
@@ -111,7 +111,7 @@ final class SimulatedRun {
     fold.restore(0, 0, initial);
     validation.take(fold.newestMask());
     for (int round = 0;
-        round <= run.lastRound() && !Steering.ends(run, fold.newestMask());
+        round <= run.lastRound() && !RoundControl.ends(run, fold.newestMask());
         round++) {
       List<ClientUpdate> updates = new ArrayList<>();
       for (ClientWork agent : agents) {

@@ -15,7 +15,7 @@ import io.coppice.audit.explain.Explanation.Rejection;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.TextTable;
-import io.coppice.run.validation.Steering.Validity;
+import io.coppice.run.validation.RoundControl.Validity;
 import io.coppice.schemas.CloseReason;
 import java.io.PrintWriter;
 import java.util.List;

@@ -5,7 +5,7 @@ import io.coppice.data.Notation;
 import io.coppice.partner.Approver;
 import io.coppice.partner.Question;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -18,7 +18,7 @@ import java.util.Optional;
 public final class TerminalApprover implements Approver {
 
   /** Characters of a line in a question. A column may have thousands of categories. */
-  private static final int LONGEST_LINE = 2000;
+  private static final int MAX_LINE_CHARS = 2000;
 
   private final BufferedReader in;
   private final PrintWriter out;
@@ -170,7 +170,7 @@ public final class TerminalApprover implements Approver {
           first.requiresNoise()
               ? "    If you make an exception later, a table's defaults are%n    %s.%n"
               : "    A table's defaults are %s.%n",
-          Steering.LIMITS);
+          RoundControl.LIMITS);
     }
     out.print(
         """
@@ -248,7 +248,10 @@ public final class TerminalApprover implements Approver {
     out.printf("%nRun %s preprocesses your data in a new way:%n", changed.run());
     for (String line : changed.changes()) {
       out.println(
-          "  " + (line.length() > LONGEST_LINE ? line.substring(0, LONGEST_LINE) + " ..." : line));
+          "  "
+              + (line.length() > MAX_LINE_CHARS
+                  ? line.substring(0, MAX_LINE_CHARS) + " ..."
+                  : line));
     }
     out.printf("The full description is in %s.%n", changed.file());
     out.println(

@@ -176,7 +176,7 @@ public final class PredictCommand extends Subcommand {
   private HealthServer openPort(boolean isService, Optional<CurrentModel> model) {
     HealthServer server =
         HealthServer.open(
-            httpHost, httpPort != null ? httpPort : isService ? HealthServer.USUAL_PORT : 0);
+            httpHost, httpPort != null ? httpPort : isService ? HealthServer.DEFAULT_PORT : 0);
     counts.showOn(server, model);
     if (server.port() != 0) {
       err.printf("/health and /prometheus are at port %d.%n", server.port());

@@ -67,7 +67,7 @@ public final class ResultCommand extends Subcommand {
         throw UserError.failed(
             "Run %s has no model: it was finished before a round closed.", run.id());
       }
-      if (data != null && !run.isComputable()) {
+      if (data != null && !run.hasLayers()) {
         throw UserError.badInput(
             "Coppice has no layers for the network of run %s, so it cannot test it on --data.",
             run.id());
@@ -89,7 +89,7 @@ public final class ResultCommand extends Subcommand {
             .ifPresent(out::println);
         return;
       }
-      if (!run.isComputable()) {
+      if (!run.hasLayers()) {
         explainWeights(view, best, directory.resolve("proof"));
         assess(view);
         return;
@@ -106,7 +106,7 @@ public final class ResultCommand extends Subcommand {
       out.printf(
           "%s: the best %smodel, %s%s, %s.%n",
           file,
-          model.mask().density() < 1 && !run.isSteered() ? "pruned " : "",
+          model.mask().density() < 1 && !run.usesValidation() ? "pruned " : "",
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           verdict(best),
           view.sizeAfter(model.round(), model.mask().density()));
@@ -143,7 +143,7 @@ public final class ResultCommand extends Subcommand {
     if (view.bestRound().filter(best -> view.isChosenByScore(best.round())).isPresent()) {
       out.println(RunView.CHOSEN_BY_SCORE);
     }
-    if (view.run().decisions().contains(0) && !view.run().isSteered()) {
+    if (view.run().decisions().contains(0) && !view.run().usesValidation()) {
       details()
           .println(
               "The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);

@@ -43,7 +43,7 @@ final class RunStartCommand extends Subcommand {
   @Option(names = "--people", paramLabel = "N")
   private Integer people;
 
-  @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.DEFAULT_DIRECTORY)
   private Path directory;
 
   @Option(names = "--if-absent")

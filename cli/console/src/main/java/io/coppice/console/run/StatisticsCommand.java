@@ -50,7 +50,7 @@ public final class StatisticsCommand extends Subcommand {
   @Option(names = "--file", paramLabel = "FILE")
   private Path file;
 
-  @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.DEFAULT_DIRECTORY)
   private Path directory;
 
   @Option(names = "--out", paramLabel = "FILE.csv")

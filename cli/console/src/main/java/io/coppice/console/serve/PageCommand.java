@@ -26,7 +26,7 @@ public final class PageCommand extends Subcommand {
   @ArgGroup(exclusive = true)
   private LogOption.Either log = new LogOption.Either();
 
-  @Option(names = "--port", paramLabel = "N", defaultValue = "" + PageServer.USUAL_PORT)
+  @Option(names = "--port", paramLabel = "N", defaultValue = "" + PageServer.DEFAULT_PORT)
   private int port;
 
   @Option(names = "--listen", paramLabel = "ADDRESS", defaultValue = "127.0.0.1")

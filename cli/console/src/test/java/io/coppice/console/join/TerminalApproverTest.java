@@ -3,7 +3,7 @@ package io.coppice.console.join;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.partner.Question;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import java.io.PrintWriter;
 import java.io.StringReader;
 import java.io.StringWriter;
@@ -25,7 +25,7 @@ class TerminalApproverTest {
   @Test
   void defaultsWithoutNoiseAreAnExceptionIfNoiseIsRequired() {
     assertThat(form(true))
-        .containsSubsequence("Without it: none.", "If you make an exception", Steering.LIMITS);
-    assertThat(form(false)).contains(Steering.LIMITS).doesNotContain("exception");
+        .containsSubsequence("Without it: none.", "If you make an exception", RoundControl.LIMITS);
+    assertThat(form(false)).contains(RoundControl.LIMITS).doesNotContain("exception");
   }
 }

@@ -277,7 +277,7 @@ public record Demo(
       TrainedModel compact = CompactModel.of(model);
       long bytes = OnnxFile.size(compact, CoppiceVersion.read());
       json.put("onnxBytes", bytes);
-      (model.mask().density() < 1 && !run.isSteered() ? details : out)
+      (model.mask().density() < 1 && !run.usesValidation() ? details : out)
           .printf("The model's ONNX file has %s.%n", Figures.bytes(bytes));
       OnnxFile.adviceOnSize(compact).ifPresent(details::println);
     } catch (IllegalArgumentException e) {

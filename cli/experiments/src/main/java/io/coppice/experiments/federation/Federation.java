@@ -247,8 +247,7 @@ public final class Federation implements AutoCloseable {
       agents.forEach(AgentRunner::start);
       RunDisplay.watch(
           view,
-          run.isComputable()
-              && run.definition().getEvaluation().getMode() == EvaluationMode.CENTRAL,
+          run.hasLayers() && run.definition().getEvaluation().getMode() == EvaluationMode.CENTRAL,
           () -> {
             checkHealth(view, agents);
             return Thread.currentThread().isInterrupted();

@@ -230,7 +230,7 @@ class DefinitionsTest {
         Overrides given = withPlanned(lastGiven(kind), setting, planned);
         TrainingRun run = RunPlanner.plan(given, facts).definition();
         if (!run.equals(planned)) {
-          changes.add(setting + " gives " + SettingsText.difference(run, planned, _ -> true));
+          changes.add(setting + " gives " + SettingsText.difference(run, planned));
         }
       } catch (UserError e) {
         changes.add(setting + " is refused: " + e.getMessage());

@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
 public final class NumpyArray {
 
   private static final byte[] MAGIC = {(byte) 0x93, 'N', 'U', 'M', 'P', 'Y'};
-  private static final int LONGEST_HEADER = 1 << 16;
+  private static final int MAX_HEADER_BYTES = 1 << 16;
   private static final Pattern TYPE = Pattern.compile("'descr': *'([<>|=]?)([a-zA-Z])([0-9]*)'");
   private static final Pattern FORTRAN = Pattern.compile("'fortran_order': *(True|False)");
   private static final Pattern SHAPE = Pattern.compile("'shape': *\\(([0-9, L]*)\\)");
@@ -77,7 +77,7 @@ public final class NumpyArray {
     byte[] size = in.readNBytes(start[6] == 1 ? 2 : 4);
     ByteBuffer length = ByteBuffer.wrap(Arrays.copyOf(size, 4)).order(ByteOrder.LITTLE_ENDIAN);
     int headerLength = length.getInt();
-    if (headerLength < 0 || headerLength > LONGEST_HEADER) {
+    if (headerLength < 0 || headerLength > MAX_HEADER_BYTES) {
       throw new DataFormatException(where + " has a broken header: its length is wrong.");
     }
     return new String(in.readNBytes(headerLength), StandardCharsets.ISO_8859_1);

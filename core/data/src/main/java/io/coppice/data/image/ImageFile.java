@@ -66,7 +66,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   private static final int OVERSAMPLING = 4;
 
   /** All usual sizes are scaled from the same pixels. */
-  private static final int MIN_KEPT = OVERSAMPLING * Images.USUAL_MAX;
+  private static final int MIN_KEPT = OVERSAMPLING * Images.DEFAULT_MAX_SIDE;
 
   public static ImageFile at(Path path, String name) {
     return new ImageFile(name, () -> Files.newInputStream(path));

@@ -40,7 +40,7 @@ import java.util.zip.CRC32;
 public final class Images implements Samples {
 
   /** Larger images are scaled down unless a run wants more: training would take too long. */
-  static final int USUAL_MAX = 128;
+  static final int DEFAULT_MAX_SIDE = 128;
 
   /** Large photos get the size of their usual network at once, so they are decoded only once. */
   public static final int PHOTO_SIDE = 96;
@@ -99,7 +99,7 @@ public final class Images implements Samples {
 
     static Result of(Sample sample, Size size) {
       try {
-        Image image = sample.file.decode(USUAL_MAX);
+        Image image = sample.file.decode(DEFAULT_MAX_SIDE);
         CRC32 sum = new CRC32();
         sum.update(image.pixels());
         long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
@@ -290,10 +290,10 @@ public final class Images implements Samples {
     int height = median(sizes, Size::height);
     int width = median(sizes, Size::width);
     int longer = Math.max(height, width);
-    if (longer > USUAL_MAX && Math.min(height, width) >= Math.max(PHOTO_SIDE, longer / 2)) {
+    if (longer > DEFAULT_MAX_SIDE && Math.min(height, width) >= Math.max(PHOTO_SIDE, longer / 2)) {
       return new Size(PHOTO_SIDE, PHOTO_SIDE);
     }
-    double scale = Math.min(1, (double) USUAL_MAX / longer);
+    double scale = Math.min(1, (double) DEFAULT_MAX_SIDE / longer);
     return new Size(
         Math.max(1, (int) Math.round(height * scale)),
         Math.max(1, (int) Math.round(width * scale)));
@@ -336,7 +336,7 @@ public final class Images implements Samples {
    * Standardises each channel. Definitions are public, and two decimals say little about an image.
    */
   @Override
-  public PixelScaling usualScaling(Dataset data) {
+  public PixelScaling defaultScaling(Dataset data) {
     int step = 1 + data.size() / SCALING_SAMPLES;
     PixelScaling exact = Moments.of(data.where(i -> i % step == 0));
     return new PixelScaling(rounded(exact.means(), 0), rounded(exact.deviations(), MIN_DEVIATION));

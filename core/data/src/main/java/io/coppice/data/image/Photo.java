@@ -39,7 +39,7 @@ public final class Photo {
       if (!isObject) {
         return photo.pixels().part(box);
       }
-      int scaled = side > Images.USUAL_MAX ? side : Images.PHOTO_SIDE;
+      int scaled = side > Images.DEFAULT_MAX_SIDE ? side : Images.PHOTO_SIDE;
       return photo.pixels().part(box.crop(photo.box)).fitted(ImageFit.STRETCH, scaled, scaled);
     }
   }

@@ -214,7 +214,7 @@ public record StatisticsQuery(DataSpec spec) {
 
   /** Longer texts, and those that would command a terminal, count as "other". */
   private static boolean isWord(String text) {
-    return text.length() <= DataSpec.LONGEST_NAME
+    return text.length() <= DataSpec.MAX_NAME_CHARS
         && text.equals(text.strip())
         && text.chars().noneMatch(Character::isISOControl);
   }

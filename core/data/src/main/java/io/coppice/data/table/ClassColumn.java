@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
 
   /** Default names, best first. */
-  static final List<String> USUAL = List.of("label", "labels", "class", "target");
+  static final List<String> DEFAULT_NAMES = List.of("label", "labels", "class", "target");
 
   /** Columns with more values are rarely classes. */
   private static final int MAX_CLASSES = 20;
@@ -35,7 +35,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
   private static final int MAX_SHOWN = 4;
 
   /** A length in characters. */
-  private static final int LONGEST_LIST = 100;
+  private static final int MAX_LIST_CHARS = 100;
 
   /**
    * Finds the column.
@@ -74,7 +74,8 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
             .filter(ClassColumn::isPossible)
             .sorted(Comparator.comparing(column -> column != last)) // people put the label last
             .toList();
-    Optional<Column> usual = USUAL.stream().flatMap(n -> table.find(n).stream()).findFirst();
+    Optional<Column> usual =
+        DEFAULT_NAMES.stream().flatMap(n -> table.find(n).stream()).findFirst();
     if (usual.isPresent()) {
       List<Column> others =
           few.stream().filter(c -> c != usual.get() && !ColumnRole.isBackground(c)).toList();
@@ -116,7 +117,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
 
   /** As {@link #of}, but by titles alone: no cell can change the result. */
   static Optional<Column> byTitle(Table table, Optional<String> name) {
-    return title(table, name).map(List::of).orElse(USUAL).stream()
+    return title(table, name).map(List::of).orElse(DEFAULT_NAMES).stream()
         .flatMap(title -> table.find(title).stream())
         .findFirst();
   }
@@ -191,7 +192,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
     List<String> values =
         column.dictionary().stream().skip(1).sorted(Labels.BY_NUMBER_OR_NAME).toList();
     String list = String.join(", ", values);
-    return values.size() <= MAX_SHOWN && !column.role().isName() && list.length() <= LONGEST_LIST
+    return values.size() <= MAX_SHOWN && !column.role().isName() && list.length() <= MAX_LIST_CHARS
         ? column.name() + " (" + list + ")"
         : column.name() + " (" + values.size() + " values)";
   }
@@ -269,7 +270,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
       return Float.isNaN(number) ? "" : String.valueOf(number);
     }
     // In an agreed table, one overlong class must not make all rows unusable.
-    return column.agreed().isPresent() && column.text(row).length() > DataSpec.LONGEST_NAME
+    return column.agreed().isPresent() && column.text(row).length() > DataSpec.MAX_NAME_CHARS
         ? ""
         : column.text(row);
   }

@@ -136,7 +136,7 @@ public final class ExpectedSchema {
     double least =
         Math.max(
             RareValueSuppression.MIN_PEOPLE,
-            DataSpec.USUAL_LEFT_OUT * Arrays.stream(persons).distinct().count());
+            DataSpec.DEFAULT_LEFT_OUT * Arrays.stream(persons).distinct().count());
     return counts.keySet().stream()
         .filter(name -> !name.isEmpty() && counts.get(name) >= least)
         .sorted(Labels.BY_NUMBER_OR_NAME)

@@ -66,7 +66,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
         !columns.isEmpty(),
         "The key 'schema' is missing; 'coppice data check TABLE --write-schema' adds it.");
     String label =
-        options.label().map(List::of).orElse(ClassColumn.USUAL).stream()
+        options.label().map(List::of).orElse(ClassColumn.DEFAULT_NAMES).stream()
             .flatMap(
                 name ->
                     columns.keySet().stream()

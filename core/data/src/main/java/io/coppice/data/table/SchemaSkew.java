@@ -32,7 +32,7 @@ public final class SchemaSkew {
 
   private static final double FEW_UNKNOWN = 0.01;
   private static final double MANY_UNKNOWN = 0.05;
-  private static final double LONGEST_TAIL = 0.2;
+  private static final double MAX_TAIL_SHARE = 0.2;
 
   /** Data have left the knots if this share of them is outside by this share of the range. */
   private static final double BEYOND = 0.1;
@@ -140,7 +140,7 @@ public final class SchemaSkew {
     double[] usual =
         numbers.length < RareValueSuppression.MIN_COUNTED
             ? numbers
-            : Moments.withoutWild(numbers, LongStream.range(0, numbers.length).toArray());
+            : Moments.withoutOutliers(numbers, LongStream.range(0, numbers.length).toArray());
     double mean = Arrays.stream(usual).average().orElseThrow();
     double square = Arrays.stream(usual).map(x -> x * x).average().orElseThrow();
     double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
@@ -191,7 +191,7 @@ public final class SchemaSkew {
             .summaryStatistics();
     return run.values().size() >= ColumnRole.MANY
         && rows.getMax() < FEW_UNKNOWN * column.size()
-        && rows.getSum() < LONGEST_TAIL * column.size();
+        && rows.getSum() < MAX_TAIL_SHARE * column.size();
   }
 
   /** Others may read an agent's log, so this shows none of its words. */

@@ -321,7 +321,8 @@ final class TableReview {
   private double[] usual(Column column) {
     return isTiny()
         ? column.numbers(rows)
-        : Moments.withoutWild(Arrays.stream(rows).mapToDouble(column::number).toArray(), persons);
+        : Moments.withoutOutliers(
+            Arrays.stream(rows).mapToDouble(column::number).toArray(), persons);
   }
 
   private Feature.Number number(Column column) {

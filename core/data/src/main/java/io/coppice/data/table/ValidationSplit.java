@@ -38,7 +38,7 @@ public record ValidationSplit(
   public static final int MIN_PEOPLE = 300;
 
   /** The share of a large table that is held out. */
-  public static final double USUAL_SHARE = 0.1;
+  public static final double DEFAULT_SHARE = 0.1;
 
   /** Ten more than a sum needs, because a run may leave out some people. */
   private static final int MIN_HELD_OUT = 60;
@@ -107,7 +107,7 @@ public record ValidationSplit(
     IntToLongFunction hashes = hashes(table);
     IntToDoubleFunction ranks = ranks(table, period);
     return IntStream.range(0, table.size())
-        .filter(i -> ranks.applyAsDouble(i) < Math.max(share, USUAL_SHARE))
+        .filter(i -> ranks.applyAsDouble(i) < Math.max(share, DEFAULT_SHARE))
         .filter(i -> !trained.contains(hashes.applyAsLong(i)))
         .map(table::position)
         .collect(BitSet::new, BitSet::set, BitSet::or);
@@ -121,8 +121,8 @@ public record ValidationSplit(
   }
 
   /** The rule for a run with noise, whose rows must not change when the share is fitted later. */
-  public ValidationSplit withUsualShare() {
-    return new ValidationSplit(key, columns, USUAL_SHARE, period, trained);
+  public ValidationSplit withDefaultShare() {
+    return new ValidationSplit(key, columns, DEFAULT_SHARE, period, trained);
   }
 
   /**
@@ -145,7 +145,7 @@ public record ValidationSplit(
     int wanted = seen.size() >= 6 * SAFE_HELD_OUT ? SAFE_HELD_OUT : MIN_HELD_OUT;
     int classes = Math.min(2, table.groupedBy(i -> classOf(table, i)).length);
     Map<Integer, Integer> counts = new HashMap<>();
-    double enough = USUAL_SHARE; // also if no share would do
+    double enough = DEFAULT_SHARE; // also if no share would do
     for (int person : people) {
       counts.merge(classOf(table, person), 1, Integer::sum);
       int[] usable =

@@ -47,11 +47,11 @@ final class Activations {
   }
 
   private static GraphReader.Operator parametric(
-      ActivationFunction curve, String parameter, double usual) {
+      ActivationFunction curve, String parameter, double defaultValue) {
     return (reader, node, attributes) ->
         activation(
             reader.value(node, 0),
-            new LayerSpec.Activation(curve, attributes.real(parameter, usual), 0));
+            new LayerSpec.Activation(curve, attributes.real(parameter, defaultValue), 0));
   }
 
   private static Value activation(Value x, LayerSpec.Activation spec) {

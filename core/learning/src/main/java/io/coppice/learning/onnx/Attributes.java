@@ -37,22 +37,22 @@ final class Attributes {
     unread.remove(name);
   }
 
-  long integer(String name, long usual) {
+  long integer(String name, long defaultValue) {
     AttributeProto found = take(name, AttributeType.INT);
-    return found == null ? usual : found.getI();
+    return found == null ? defaultValue : found.getI();
   }
 
-  double real(String name, double usual) {
+  double real(String name, double defaultValue) {
     AttributeProto found = take(name, AttributeType.FLOAT);
     if (found != null && Float.isNaN(found.getF())) {
       throw refused(name, Float.NaN, "It must be a number.");
     }
-    return found == null ? usual : found.getF();
+    return found == null ? defaultValue : found.getF();
   }
 
-  String text(String name, String usual) {
+  String text(String name, String defaultValue) {
     AttributeProto found = take(name, AttributeType.STRING);
-    return found == null ? usual : found.getS().toStringUtf8();
+    return found == null ? defaultValue : found.getS().toStringUtf8();
   }
 
   /**
@@ -74,13 +74,13 @@ final class Attributes {
   /**
    * Refuses all values but one.
    *
-   * @param usual the default value
+   * @param defaultValue the default value
    * @param instead what to do, as a sentence
    */
-  void require(String name, double only, double usual, String instead) {
+  void require(String name, double only, double defaultValue, String instead) {
     AttributeProto found = unread.get(name);
     boolean whole = found != null && found.getType() == AttributeType.INT;
-    double value = whole ? integer(name, 0) : real(name, usual);
+    double value = whole ? integer(name, 0) : real(name, defaultValue);
     if (value != only) {
       throw refused(name, value, instead);
     }

@@ -30,10 +30,10 @@ public final class MobileNet {
   public static final String SHA256 =
       "3cc6d2ca460abd2e0f699a6d0d2550c6b61c6e3b0e27a3616e384ea74cb86f43";
 
-  public static final Shape USUAL_INPUT = new Shape(3, Images.PHOTO_SIDE, Images.PHOTO_SIDE);
+  public static final Shape DEFAULT_INPUT = new Shape(3, Images.PHOTO_SIDE, Images.PHOTO_SIDE);
 
   private static final int MIN_SIDE = 32;
-  private static final int LONGEST_SIDE = 1024;
+  private static final int MAX_SIDE = 1024;
 
   private static final String SOURCE =
       "Derived from Google's MobileNetV1 0.5, trained on ImageNet (Apache-2.0): " + ADDRESS;
@@ -61,7 +61,7 @@ public final class MobileNet {
         "%s takes 3 channels (rgb, also for grey photos) and sides of %d to %d pixels, not %s.",
         NAME,
         MIN_SIDE,
-        LONGEST_SIDE,
+        MAX_SIDE,
         input);
     this.file = file;
     this.maps = input;
@@ -71,7 +71,7 @@ public final class MobileNet {
   public static boolean takes(Shape input) {
     return input.channels() == 3
         && Math.min(input.height(), input.width()) >= MIN_SIDE
-        && Math.max(input.height(), input.width()) <= LONGEST_SIDE;
+        && Math.max(input.height(), input.width()) <= MAX_SIDE;
   }
 
   /**

@@ -335,10 +335,10 @@ public final class OnnxNetwork {
   /**
    * The loss that the network is for.
    *
-   * @param usual the loss for a file that ends in logits
+   * @param defaultLoss the loss for a file that ends in logits
    */
-  public Loss loss(Loss usual) {
-    return isBinary() ? Loss.SOFTMAX_CROSS_ENTROPY : ending.loss().orElse(usual);
+  public Loss loss(Loss defaultLoss) {
+    return isBinary() ? Loss.SOFTMAX_CROSS_ENTROPY : ending.loss().orElse(defaultLoss);
   }
 
   /**

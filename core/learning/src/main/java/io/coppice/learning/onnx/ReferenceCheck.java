@@ -86,7 +86,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     int samples = arrays.read("inputs").numbers().length / stack.input().size();
     double[] inputs = find(arrays, "inputs", (long) samples * stack.input().size());
     float[] logits = new float[samples * stack.output().size()];
-    try (Network engine = Network.forInference(stack, samples, KernelPolicy.USUAL)) {
+    try (Network engine = Network.forInference(stack, samples, KernelPolicy.DEFAULT)) {
       engine.load(parameters, Mask.full(stack.layout()));
       engine.infer(floats(inputs, 0, inputs.length), logits);
     }
@@ -122,7 +122,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     float[] logits = new float[batch * classes];
     float[] gradient = new float[logits.length];
     float[] losses = new float[steps];
-    Network engine = Network.forTraining(stack, batch, KernelPolicy.USUAL);
+    Network engine = Network.forTraining(stack, batch, KernelPolicy.DEFAULT);
     engine.load(parameters, Mask.full(stack.layout()));
     for (int step = 0; step < steps; step++) {
       float[] classesOfBatch = floats(labels, step * batch, batch);

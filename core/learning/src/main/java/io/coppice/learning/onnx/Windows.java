@@ -67,9 +67,9 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
   }
 
   private static long[] numbers(
-      Node node, Attributes attributes, String name, int count, long[] usual) {
+      Node node, Attributes attributes, String name, int count, long[] defaultValue) {
     long[] found = attributes.integers(name);
-    long[] values = found == null ? usual : found;
+    long[] values = found == null ? defaultValue : found;
     checkArgument(values != null, "%s lacks %s.", node, name);
     if (values.length != count || Arrays.stream(values).anyMatch(v -> v < 0 || v > MAX_PIXELS)) {
       throw attributes.refused(

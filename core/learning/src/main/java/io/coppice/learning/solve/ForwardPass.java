@@ -16,7 +16,7 @@ final class ForwardPass implements AutoCloseable {
   private final float[] logits;
 
   ForwardPass(LayerStack stack, float[] parameters, Mask mask) {
-    network = Network.forInference(stack, 1, KernelPolicy.USUAL);
+    network = Network.forInference(stack, 1, KernelPolicy.DEFAULT);
     network.load(parameters, mask);
     width = stack.input().width();
     image = new float[stack.input().size()];

@@ -39,7 +39,7 @@ public final class Evaluator implements AutoCloseable {
     LayerStack stack = architecture.stack();
     int wanted = Math.ceilDiv(samples, SAMPLE_GROUP) * SAMPLE_GROUP;
     this.batchSize = Math.min(wanted, batchSize(stack));
-    this.fitting = new FittingNetwork(architecture, loss, batchSize, KernelPolicy.USUAL, false);
+    this.fitting = new FittingNetwork(architecture, loss, batchSize, KernelPolicy.DEFAULT, false);
   }
 
   /** Subtracts these {@link Loss#offsets} from the logits. */

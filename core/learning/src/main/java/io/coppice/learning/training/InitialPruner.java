@@ -106,7 +106,7 @@ public final class InitialPruner {
     this.config = config;
     this.layout = architecture.layout();
     this.network =
-        Network.forTraining(architecture.stack(), config.batchSize(), KernelPolicy.USUAL);
+        Network.forTraining(architecture.stack(), config.batchSize(), KernelPolicy.DEFAULT);
     this.batch = new LabelledBatch(architecture, network, loss);
   }
 

@@ -38,7 +38,7 @@ public final class LocalTrainer {
    * @param batchSize samples per step, at least 1
    */
   public LocalTrainer(Architecture architecture, Loss loss, int batchSize) {
-    this(architecture, loss, batchSize, KernelPolicy.USUAL);
+    this(architecture, loss, batchSize, KernelPolicy.DEFAULT);
   }
 
   /**

@@ -99,7 +99,7 @@ public final class NestedTrainer {
       this.loss = loss;
       stack = CompactStack.of(wider.stack(), UnitMasks.ofWidth(wider.stack(), neurons));
       architecture = new Architecture(wider.network(), stack.stack(), null);
-      network = Network.forTraining(stack.stack(), batchSize, KernelPolicy.USUAL);
+      network = Network.forTraining(stack.stack(), batchSize, KernelPolicy.DEFAULT);
       batch = new LabelledBatch(architecture, network, loss);
       stepped = new float[network.layout().size()];
     }

@@ -35,7 +35,7 @@ public final class Predictor implements AutoCloseable {
   public Predictor(Architecture architecture, Loss loss, float[] parameters, Mask mask, int batch) {
     this.architecture = architecture;
     this.loss = loss;
-    this.network = Network.forInference(architecture.stack(), batch, KernelPolicy.USUAL);
+    this.network = Network.forInference(architecture.stack(), batch, KernelPolicy.DEFAULT);
     this.images = new float[Math.multiplyExact(batch, architecture.stack().input().size())];
     this.logits = new float[batch * architecture.classes()];
     try {

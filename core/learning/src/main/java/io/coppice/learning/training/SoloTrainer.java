@@ -23,9 +23,9 @@ public final class SoloTrainer {
   private static final int SHORTEST = 2 * STEPS;
 
   /** In steps. Those on images take much longer. */
-  private static final int LONGEST = 12_800;
+  private static final int MAX_STEPS = 12_800;
 
-  private static final int LONGEST_ON_IMAGES = 3_200;
+  private static final int MAX_STEPS_ON_IMAGES = 3_200;
 
   /** Few samples get 800 steps anyway. */
   private static final int MAX_EPOCHS = 150;
@@ -78,7 +78,7 @@ public final class SoloTrainer {
         Math.clamp(
             (long) MAX_EPOCHS * train.size() / BATCH,
             16 * SHORTEST,
-            train.height() > 1 ? LONGEST_ON_IMAGES : LONGEST);
+            train.height() > 1 ? MAX_STEPS_ON_IMAGES : MAX_STEPS);
     Trial last = best;
     // One length without a gain may be chance, or a slow start.
     for (int steps = 4 * SHORTEST;

@@ -193,7 +193,7 @@ class CompactModelTest {
   private static float[] logits(TrainedModel model) {
     LayerStack stack = model.architecture().stack();
     float[] logits = new float[stack.output().size()];
-    try (Network network = Network.forInference(stack, 1, KernelPolicy.USUAL)) {
+    try (Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT)) {
       network.load(model.parameters(), model.mask());
       network.infer(sample(stack), logits);
     }

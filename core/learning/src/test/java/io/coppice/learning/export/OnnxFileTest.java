@@ -101,7 +101,7 @@ class OnnxFileTest {
     }
     int outputs = stack.output().size();
     float[] ours = new float[batch * outputs];
-    try (Network network = Network.forInference(stack, batch, KernelPolicy.USUAL)) {
+    try (Network network = Network.forInference(stack, batch, KernelPolicy.DEFAULT)) {
       network.load(parameters, mask);
       network.infer(images, ours);
     }
@@ -298,7 +298,8 @@ class OnnxFileTest {
     Path file = write(model);
     float[] logits = new float[2 * inputs.size()];
     try (Network network =
-            Network.forInference(model.architecture().stack(), inputs.size(), KernelPolicy.USUAL);
+            Network.forInference(
+                model.architecture().stack(), inputs.size(), KernelPolicy.DEFAULT);
         OrtSession session = RUNTIME.createSession(file.toString())) {
       float[] samples = new float[inputs.size() * inputs.sampleSize()];
       for (int i = 0; i < inputs.size(); i++) {
@@ -447,7 +448,7 @@ class OnnxFileTest {
     assertThat(read.data().target()).contains(new Target(0, 1, unit));
     float[] number = new float[1];
     try (Network network =
-        Network.forInference(read.architecture().stack(), 1, KernelPolicy.USUAL)) {
+        Network.forInference(read.architecture().stack(), 1, KernelPolicy.DEFAULT)) {
       network.load(read.parameters(), read.mask());
       network.infer(sample, number);
     }

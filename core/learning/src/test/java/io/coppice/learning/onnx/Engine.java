@@ -49,8 +49,8 @@ final class Engine {
     float[] outputs = new float[samples * stack.output().size()];
     try (Network network =
         training
-            ? Network.forTraining(stack, samples, KernelPolicy.USUAL)
-            : Network.forInference(stack, samples, KernelPolicy.USUAL)) {
+            ? Network.forTraining(stack, samples, KernelPolicy.DEFAULT)
+            : Network.forInference(stack, samples, KernelPolicy.DEFAULT)) {
       network.load(parameters, Mask.full(stack.layout()));
       network.forward(inputs, outputs);
     }

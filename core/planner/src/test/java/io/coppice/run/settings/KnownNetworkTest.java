@@ -41,7 +41,7 @@ class KnownNetworkTest {
 
   /** The right graph and head, with zeros for the makers' weights. */
   private TrainingRun lookalike(Consumer<GraphProto.Builder> change) throws IOException {
-    OnnxNetwork network = MobileNet.withoutWeights(MobileNet.USUAL_INPUT).withHead(3);
+    OnnxNetwork network = MobileNet.withoutWeights(MobileNet.DEFAULT_INPUT).withHead(3);
     ModelProto.Builder file = network.withParameters(network.parameters()).toBuilder();
     change.accept(file.getGraphBuilder());
     return privateRun(Files.write(directory.resolve("mobilenet.onnx"), file.build().toByteArray()));

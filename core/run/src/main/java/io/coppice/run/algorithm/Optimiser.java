@@ -54,7 +54,7 @@ final class Optimiser implements ServerStep {
 
   @Override
   public float[] apply(int round, Values mean, Mask mask, float[] before) {
-    if (!RunDefinition.isProposal(round)) {
+    if (!RunDefinition.isInitialPruning(round)) {
       step(mean.floats());
     }
     float[] after = before.clone();

@@ -84,7 +84,7 @@ public final class Admission {
               due,
               weight);
     }
-    long most = RunDefinition.isProposal(round) ? limit : Math.min(maxWeight, limit);
+    long most = RunDefinition.isInitialPruning(round) ? limit : Math.min(maxWeight, limit);
     return weight >= 1 && weight <= most
         ? Optional.empty()
         : fault(

@@ -478,7 +478,7 @@ public final class RunState {
         "participants",
         "Round %d asks agents that have not joined.",
         due);
-    boolean initial = RunDefinition.isProposal(due);
+    boolean initial = RunDefinition.isInitialPruning(due);
     if (!again || initial) {
       participants.clear();
       progress.setAdmitted(0);
@@ -877,7 +877,9 @@ public final class RunState {
 
   /** Updates that the open round needs to close. */
   public int quorum() {
-    return RunDefinition.isProposal(round()) ? 1 : run.definition().getParticipation().getQuorum();
+    return RunDefinition.isInitialPruning(round())
+        ? 1
+        : run.definition().getParticipation().getQuorum();
   }
 
   /** Whether agents belong to enough partners to make a sum of a private run. */
@@ -903,7 +905,7 @@ public final class RunState {
       return Optional.empty();
     }
     int round = lastClosedRound() + 1;
-    boolean initial = RunDefinition.isProposal(round);
+    boolean initial = RunDefinition.isInitialPruning(round);
     List<String> asked = initial ? List.of(pruningTurns().getFirst()) : participantsOf(round);
     if (asked.isEmpty() || (again && !initial && asked.size() == participants.size())) {
       isNobodyLeftToAsk = true;

@@ -107,7 +107,7 @@ public final class EvaluationRecords {
           .map(
               answers ->
                   switch (answers) {
-                    case Metrics _ when !run.isComputable() -> true;
+                    case Metrics _ when !run.hasLayers() -> true;
                     case ClassMetrics classes ->
                         classes.samples().size() == run.dataSpec().classes().size();
                     case NumberMetrics _ -> run.dataSpec().target().isPresent();

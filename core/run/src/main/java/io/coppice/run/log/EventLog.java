@@ -45,7 +45,7 @@ import org.apache.avro.specific.SpecificRecord;
 public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
 
   /** The longest transaction that brokers allow by default. Only a model's upload asks for it. */
-  private static final Duration LONGEST_UPLOAD = Duration.ofMinutes(15);
+  private static final Duration MAX_UPLOAD_TIME = Duration.ofMinutes(15);
 
   private static final Duration POLL = Duration.ofMillis(200);
 
@@ -188,7 +188,7 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
     try (TransactionalWriter writer =
         run.getModel() == null
             ? writer(id)
-            : new TransactionalWriter(cluster, transactionalId(id), id, LONGEST_UPLOAD)) {
+            : new TransactionalWriter(cluster, transactionalId(id), id, MAX_UPLOAD_TIME)) {
       writer.begin();
       if (run.getModel() != null) {
         RunDefinition planned = RunDefinition.of(run, 0);

@@ -67,11 +67,9 @@ public final class ContinuedModel {
   /** Empty if Coppice has no layers for it. */
   public static Optional<Architecture> network(RunDefinition earlier, int classes) {
     if (classes <= earlier.definition().getArchitecture().getClasses()) {
-      return Optional.of(earlier)
-          .filter(RunDefinition::isComputable)
-          .map(RunDefinition::architecture);
+      return Optional.of(earlier).filter(RunDefinition::hasLayers).map(RunDefinition::architecture);
     }
-    checkArgument(earlier.isComputable(), "Coppice cannot add classes to a network without layers");
+    checkArgument(earlier.hasLayers(), "Coppice cannot add classes to a network without layers");
     Architecture old = earlier.architecture();
     return Optional.of(
         old.onnx() == null
@@ -103,9 +101,9 @@ public final class ContinuedModel {
       return parameters;
     }
     parameters = Growth.withClasses(parameters, earlier.layout(), network.get().layout());
-    if (RunDefinition.isSteered(run)) {
+    if (RunDefinition.usesValidation(run)) {
       checkArgument(
-          earlier.isSteered(),
+          earlier.usesValidation(),
           "its model may have trained on the rows that %s validates with",
           run.getAlgorithm());
       // Otherwise most neurons could be fresh ones, whose first sums reveal the most.

@@ -49,7 +49,9 @@ final class LengthLimit {
 
   /** Takes the next aggregate, and returns whether the model must stay as it is. */
   boolean skips(int round, Values aggregate) {
-    if (!run.skipsLongSums() || RunDefinition.isProposal(round) || round >= run.trainingRounds()) {
+    if (!run.skipsLongSums()
+        || RunDefinition.isInitialPruning(round)
+        || round >= run.trainingRounds()) {
       return false;
     }
     double squares = 0;
@@ -66,7 +68,7 @@ final class LengthLimit {
     if (!skips && length > 0) {
       watchGrowth(round, Math.max(length, MIN_GRADIENT * path));
     }
-    if (run.newMaskAfter(round) && !run.isSteered()) { // those have a mask after every round
+    if (run.newMaskAfter(round) && !run.usesValidation()) { // those have a mask after every round
 
       usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;
       reference = Math.max(reference, path); // pruning makes honest gradients large again

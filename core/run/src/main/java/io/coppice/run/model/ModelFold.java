@@ -194,7 +194,7 @@ public final class ModelFold {
     closed.keySet().removeIf(r -> r < round);
     deltas.keySet().removeIf(r -> r < round);
     importances.keySet().removeIf(r -> r < round);
-    if (!RunDefinition.isProposal(round)) {
+    if (!RunDefinition.isInitialPruning(round)) {
       proposals.clear();
     }
   }
@@ -241,7 +241,8 @@ public final class ModelFold {
 
   /** Adds a submission, admitted or not. Only needed with {@link FoldDetail#DECISIONS}. */
   public void onSubmission(UpdateSubmitted submission) {
-    if (submission.getRound() >= nextRound && RunDefinition.isProposal(submission.getRound())) {
+    if (submission.getRound() >= nextRound
+        && RunDefinition.isInitialPruning(submission.getRound())) {
       proposals.put(ContentDigest.of(submission), submission.getProposedMask());
       if (!closed.isEmpty()) {
         advance();
@@ -290,7 +291,7 @@ public final class ModelFold {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;
-    Mask proposed = isProposal() ? proposed(round) : null;
+    Mask proposed = isInitialPruning() ? proposed(round) : null;
     float[] before = parameters;
     if (skips) {
       server.skip();
@@ -315,8 +316,8 @@ public final class ModelFold {
   }
 
   /** Whether the next round to fold proposes a mask that the listener needs. */
-  private boolean isProposal() {
-    return detail == FoldDetail.DECISIONS && RunDefinition.isProposal(nextRound);
+  private boolean isInitialPruning() {
+    return detail == FoldDetail.DECISIONS && RunDefinition.isInitialPruning(nextRound);
   }
 
   private boolean isComplete(RoundClosed round) {
@@ -333,7 +334,7 @@ public final class ModelFold {
         !round.getImportance()
             || (importance != null && importance.isComplete(round, run.uploadValues()));
     return uploaded
-        && (!isProposal()
+        && (!isInitialPruning()
             || round.getContributors().stream()
                 .allMatch(c -> proposals.containsKey(c.getSubmissionDigest())));
   }

@@ -10,7 +10,7 @@ import io.coppice.schemas.TrainingRun;
 public final class NoPruning implements MaskPolicy {
 
   /** A steered run keeps its width, but validation still decides its learning rate and its end. */
-  private static final MaskPolicy STEERED = new WidthPolicy();
+  private static final MaskPolicy WIDTH_POLICY = new WidthPolicy();
 
   @Override
   public String name() {
@@ -24,8 +24,8 @@ public final class NoPruning implements MaskPolicy {
 
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
-    return RunDefinition.isSteered(run)
-        ? STEERED.schedule(run)
+    return RunDefinition.usesValidation(run)
+        ? WIDTH_POLICY.schedule(run)
         : new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING);
   }
 
@@ -36,15 +36,15 @@ public final class NoPruning implements MaskPolicy {
 
   @Override
   public Mask initialMask(RunDefinition run, float[] parameters) {
-    return run.isSteered()
-        ? STEERED.initialMask(run, parameters)
+    return run.usesValidation()
+        ? WIDTH_POLICY.initialMask(run, parameters)
         : MaskPolicy.super.initialMask(run, parameters);
   }
 
   @Override
   public Decider begin(RunDefinition run) {
-    if (run.isSteered()) {
-      return STEERED.begin(run);
+    if (run.usesValidation()) {
+      return WIDTH_POLICY.begin(run);
     }
     return _ -> {
       throw new IllegalStateException("Policy none never decides a mask.");

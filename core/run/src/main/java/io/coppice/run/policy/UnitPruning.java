@@ -80,7 +80,7 @@ public final class UnitPruning implements MaskPolicy {
         MIN_ROUNDS,
         run.getRounds());
     checkArgument(
-        ImportedNetwork.isComputable(run),
+        ImportedNetwork.hasLayers(run),
         "Policy units needs to know the network's layers, which an .npz file does not have; use"
             + " an ONNX file.");
   }

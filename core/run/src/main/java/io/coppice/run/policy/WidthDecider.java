@@ -3,8 +3,8 @@ package io.coppice.run.policy;
 import io.coppice.engine.model.Mask;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.validation.Steering;
-import io.coppice.run.validation.Steering.Validity;
+import io.coppice.run.validation.RoundControl;
+import io.coppice.run.validation.RoundControl.Validity;
 import io.coppice.run.validation.ValidationSums;
 import java.util.ArrayList;
 import java.util.List;
@@ -87,7 +87,7 @@ final class WidthDecider implements Decider {
     Mask mask =
         width == before ? round.mask() : UnitMasks.ofWidth(run.architecture().stack(), width);
     return PruningDecision.of(mask, validity.word())
-        .with(new Steering(width, rate, validity, sums).figures());
+        .with(new RoundControl(width, rate, validity, sums).figures());
   }
 
   private void take(ValidationSums sums, int round) {
@@ -102,7 +102,7 @@ final class WidthDecider implements Decider {
       double progress = lowest - reached;
       flatWindows = progress < RISE ? flatWindows + 1 : 0;
       stalls += progress < -RISE || flatWindows >= PLATEAU ? 1 : 0;
-      if (Double.isFinite(progress) && stalls < LAST_STALL && Steering.maySize(run, round)) {
+      if (Double.isFinite(progress) && stalls < LAST_STALL && RoundControl.maySize(run, round)) {
         double swing = Math.max(1, reached / STEADY_ERROR);
         resize((previous.lead() + sums.lead()) / 2 / swing, progress / swing);
       }

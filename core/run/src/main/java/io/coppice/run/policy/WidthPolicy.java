@@ -31,7 +31,7 @@ public final class WidthPolicy implements MaskPolicy {
   public void check(TrainingRun run) {
     PolicyChecks.noInitialPruning(this, run);
     checkArgument(
-        RunDefinition.isSteered(run),
+        RunDefinition.usesValidation(run),
         "Policy width needs algorithm %s: a table, Coppice's own network, and no privacy.epsilon.",
         RunDefinition.TABLE_ALGORITHM);
   }

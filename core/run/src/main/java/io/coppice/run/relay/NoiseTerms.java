@@ -15,7 +15,7 @@ import java.util.Optional;
 public record NoiseTerms(Need need, double limit, double spent, boolean isPerPerson) {
 
   /** The limit of an owner who has not chosen one. */
-  public static final int USUAL_LIMIT = 8;
+  public static final int DEFAULT_LIMIT = 8;
 
   /** Whether runs need differential privacy. */
   public enum Need {

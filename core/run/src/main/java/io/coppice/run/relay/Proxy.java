@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  */
 record Proxy(String host, int port, Optional<String> credentials) {
 
-  private static final int USUAL_PORT = 3128;
+  private static final int DEFAULT_PORT = 3128;
 
   /** Lets Java send a password to a proxy in front of HTTPS. Java reads this setting only once. */
   static void allowPasswords() {
@@ -67,7 +67,7 @@ record Proxy(String host, int port, Optional<String> credentials) {
       if (uri.getHost() != null && "http".equals(uri.getScheme())) {
         return new Proxy(
             uri.getHost(),
-            uri.getPort() < 0 ? USUAL_PORT : uri.getPort(),
+            uri.getPort() < 0 ? DEFAULT_PORT : uri.getPort(),
             Optional.ofNullable(uri.getRawUserInfo()).map(Proxy::basic));
       }
     } catch (IllegalArgumentException e) {

@@ -45,7 +45,7 @@ public final class RelayClient {
   private static final Duration PATIENCE = Duration.ofMinutes(2);
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
-  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
+  private static final Duration MAX_PAUSE = Duration.ofSeconds(5);
 
   /** Followers wait for a relay as long as it takes. */
   private static final Duration FOREVER = Duration.ofDays(365);
@@ -53,7 +53,7 @@ public final class RelayClient {
   /** Only silence ends a request. The next tries wait longer: the link may just be crowded. */
   private static final Duration SILENCE = Duration.ofSeconds(15);
 
-  private static final Duration LONGEST_SILENCE = Duration.ofMinutes(1);
+  private static final Duration MAX_SILENCE = Duration.ofMinutes(1);
 
   private static final Duration CONNECTION = Duration.ofSeconds(10);
   private static final int MAX_LOGINS = 5;
@@ -177,7 +177,7 @@ public final class RelayClient {
 
   /** Whether any request has got a byte lately. */
   boolean hearsRelay() {
-    return System.nanoTime() - heard < LONGEST_SILENCE.toNanos();
+    return System.nanoTime() - heard < MAX_SILENCE.toNanos();
   }
 
   /** Without a listener for what has arrived, only a whole answer counts. */
@@ -282,7 +282,7 @@ public final class RelayClient {
         failIfLasting(e);
         failure = e;
         if (e.getCause() instanceof TimeoutException) {
-          silence = Collections.min(List.of(silence.multipliedBy(2), LONGEST_SILENCE));
+          silence = Collections.min(List.of(silence.multipliedBy(2), MAX_SILENCE));
         }
         why = e instanceof ConnectException ? "no connection" : String.valueOf(e.getMessage());
       }
@@ -303,7 +303,7 @@ public final class RelayClient {
                         + Shell.option("'coppice join --proxy'", "proxy=")));
       }
       sleep(pause);
-      pause = Collections.min(List.of(pause.multipliedBy(2), LONGEST_PAUSE));
+      pause = Collections.min(List.of(pause.multipliedBy(2), MAX_PAUSE));
     }
   }
 

@@ -121,7 +121,7 @@ final class RelaySink implements RecordSink {
         if (sent == bytes) {
           records.stream()
               .map(Written::value)
-              .filter(value -> value.length > Wire.LONGEST_INLINE)
+              .filter(value -> value.length > Wire.MAX_INLINE_BYTES)
               .forEach(value -> relay.cache().write(Digests.sha256(value), value));
           return Long.parseLong(answer);
         }

@@ -22,13 +22,13 @@ import org.apache.kafka.common.errors.InterruptException;
 
 /**
  * Reads through a relay by long polls. A poll outlasts its callers: agents ask five times a second,
- * but the relay sees a request every {@value Wire#LONGEST_WAIT_SECONDS} s, or one for each batch of
+ * but the relay sees a request every {@value Wire#MAX_WAIT_SECONDS} s, or one for each batch of
  * records.
  */
 final class RelaySource implements RecordSource {
 
   /** How long an idle reader relies on {@link RelayTransport#awaitNews}. */
-  private static final int LONGEST_CALM_MINUTES = 60;
+  private static final int MAX_CALM_MINUTES = 60;
 
   private final RelayTransport relay;
   private final Optional<String> runId;
@@ -116,7 +116,7 @@ final class RelaySource implements RecordSource {
   }
 
   private Fetched poll(Map<Place, Long> from) throws InterruptedException {
-    int wait = Wire.LONGEST_WAIT_SECONDS;
+    int wait = Wire.MAX_WAIT_SECONDS;
     long start = System.nanoTime();
     CountDownLatch calm = relay.calm();
     try {
@@ -128,7 +128,7 @@ final class RelaySource implements RecordSource {
           && from.keySet().stream()
               .allMatch(at -> at.topic() == Topic.RUNS || at.topic() == Topic.ROUNDS)
           && System.nanoTime() - start > TimeUnit.SECONDS.toNanos(wait - 1)) {
-        var _ = calm.await(LONGEST_CALM_MINUTES, TimeUnit.MINUTES);
+        var _ = calm.await(MAX_CALM_MINUTES, TimeUnit.MINUTES);
       }
       return relay.downloads().complete(index).orElse(new Fetched(List.of(), from, 1));
     } finally {

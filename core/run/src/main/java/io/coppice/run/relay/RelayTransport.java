@@ -121,7 +121,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     calm = new CountDownLatch(1);
     try {
       Request request =
-          Request.get("/v1/news/" + seen).waiting(Duration.ofSeconds(Wire.LONGEST_WAIT_SECONDS));
+          Request.get("/v1/news/" + seen).waiting(Duration.ofSeconds(Wire.MAX_WAIT_SECONDS));
       for (String before = seen; seen.equals(before) && !stopped.getAsBoolean(); ) {
         seen = new String(client.ask(request, Duration.ZERO), UTF_8);
       }

@@ -39,12 +39,12 @@ public final class Wire {
   public static final int MAX_PARTS = 10_000;
 
   /** The relay answers sooner if there are records. Some proxies cut connections after 30 s. */
-  public static final int LONGEST_WAIT_SECONDS = 20;
+  public static final int MAX_WAIT_SECONDS = 20;
 
   /** The most records in one transaction. Tiny records take many times their bytes in memory. */
   private static final int MAX_RECORDS = 200_000;
 
-  private static final int LONGEST_KEY = 1 << 10;
+  private static final int MAX_KEY_BYTES = 1 << 10;
 
   private static final int NULL = -1;
 
@@ -52,7 +52,7 @@ public final class Wire {
   private static final int NAMED = -2;
 
   /** An index only names values that are longer than this. */
-  static final int LONGEST_INLINE = 1 << 10;
+  static final int MAX_INLINE_BYTES = 1 << 10;
 
   /** Values that one request may ask for. */
   public static final int MAX_VALUES = 200;
@@ -130,7 +130,7 @@ public final class Wire {
       out.writeLong(entry.offset());
       out.writeLong(entry.timestamp());
       writeBytes(out, entry.key() == null ? null : entry.key().getBytes(UTF_8));
-      if (entry.bytes() > LONGEST_INLINE) {
+      if (entry.bytes() > MAX_INLINE_BYTES) {
         out.writeInt(NAMED);
         out.writeInt(entry.bytes());
         out.write(ContentDigest.ofBytes(ByteBuffer.wrap(entry.value())).array());
@@ -205,7 +205,7 @@ public final class Wire {
       for (in.mark(1); in.read() >= 0; in.mark(1)) {
         in.reset();
         Place place = place(in.readUTF());
-        byte[] key = readAtMost(in, LONGEST_KEY);
+        byte[] key = readAtMost(in, MAX_KEY_BYTES);
         byte[] value = readAtMost(in, Topic.MAX_RECORD_BYTES);
         if (key == null || value == null) {
           throw new FormatException("A record needs a key and a value.", null);

@@ -50,7 +50,7 @@ final class Costs {
     String name = measured ? "paper" : text;
     int localSteps = run.getTraining().getLocalSteps();
     CostModel model;
-    if (ImportedNetwork.isComputable(run)) {
+    if (ImportedNetwork.hasLayers(run)) {
       Architecture network = RunDefinition.architecture(run);
       model = CostModels.named(name, network.layout(), network.outputPositions(), localSteps);
     } else {

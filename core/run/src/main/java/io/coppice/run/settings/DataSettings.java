@@ -58,9 +58,9 @@ public final class DataSettings {
       of(
               "data.left-out",
               "a number from 0 to below 1",
-              String.valueOf(DataSpec.USUAL_LEFT_OUT),
+              String.valueOf(DataSpec.DEFAULT_LEFT_OUT),
               "An agent does not take part if it cannot use a larger share of its samples. Private runs have the default limit, or none if this is higher")
-          .otherwise(run -> String.valueOf(DataSpec.USUAL_LEFT_OUT));
+          .otherwise(run -> String.valueOf(DataSpec.DEFAULT_LEFT_OUT));
   public static final Setting<String> PICTURE_SIZE =
       of(
               "data.pictures.size",

@@ -124,7 +124,7 @@ public final class DefinitionValidator {
         algorithm.name());
     for (Setting<?> width : List.of(Settings.MAX_WIDTH, Settings.WIDTH)) {
       expect(
-          defined.isSteered() || width.value(run).isEmpty(),
+          defined.usesValidation() || width.value(run).isEmpty(),
           width,
           "%s is only for algorithm %s, the default for tables without noise; leave it out.",
           width,

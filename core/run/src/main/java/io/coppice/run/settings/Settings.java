@@ -55,7 +55,7 @@ public final class Settings {
           TensorEncoding.INT64);
 
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
-  private static final double USUAL_RANGE = 16;
+  private static final double DEFAULT_RANGE = 16;
 
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
@@ -128,7 +128,7 @@ public final class Settings {
               .otherwise(
                   run ->
                       ModelFile.network(run)
-                          .orElse(run.getModel() != null ? "custom" : usualNetwork(run))));
+                          .orElse(run.getModel() != null ? "custom" : defaultNetwork(run))));
 
   public static final Setting<List<Integer>> INPUT =
       add(
@@ -383,7 +383,7 @@ public final class Settings {
                   "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
               .otherwise(
                   run ->
-                      (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
+                      (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : DEFAULT_RANGE)
                           * run.getTraining().getLearningRate()));
 
   public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
@@ -435,7 +435,7 @@ public final class Settings {
                       + " hold-out")
               .otherwise(
                   run ->
-                      run.getPrivacy() != null || ImportedNetwork.isComputable(run)
+                      run.getPrivacy() != null || ImportedNetwork.hasLayers(run)
                           ? EvaluationMode.CENTRAL
                           : EvaluationMode.FEDERATED));
 
@@ -547,7 +547,7 @@ public final class Settings {
                   run ->
                       run.getPrivacy() == null
                           && !DataSettings.hasTarget(run)
-                          && ImportedNetwork.isComputable(run)
+                          && ImportedNetwork.hasLayers(run)
                           && ImportedNetwork.density(run) == 1
                           && run.getPruning().getPolicy().equals(PRUNEFL)));
 
@@ -663,7 +663,7 @@ public final class Settings {
                   "take",
                   "Whether a sum that is far longer than those before is skipped; skip-later trusts the"
                       + " first under each mask. Private runs skip by default")
-              .otherwise(Settings::usualLongSums));
+              .otherwise(Settings::defaultLongSums));
 
   public static final Setting<Integer> CHECKPOINT_EVERY =
       add(
@@ -686,7 +686,7 @@ public final class Settings {
   private Settings() {}
 
   /** Nobody knows how long the first sum is with noise, running statistics or a foreign network. */
-  private static LongSums usualLongSums(TrainingRun run) {
+  private static LongSums defaultLongSums(TrainingRun run) {
     if (run.getPrivacy() == null || RunDefinition.hasExactSums(run)) {
       return LongSums.TAKE;
     }
@@ -699,7 +699,7 @@ public final class Settings {
     return isKnown ? LongSums.SKIP : LongSums.SKIP_LATER;
   }
 
-  private static String usualNetwork(TrainingRun run) {
+  private static String defaultNetwork(TrainingRun run) {
     return DataSettings.haveRamps(run)
         ? "tabular"
         : DataSettings.rows(run).isPresent() ? "mlp" : "lenet5";
@@ -740,7 +740,7 @@ public final class Settings {
     if (run.getPrivacy() != null) {
       return TensorEncoding.INT64;
     }
-    if (RunDefinition.isSteered(run)) {
+    if (RunDefinition.usesValidation(run)) {
       return TensorEncoding.FLOAT32;
     }
     return run.getEncoding().getBits() == 8 && run.getPruning().getPolicy().equals("prunefl")
@@ -888,7 +888,7 @@ public final class Settings {
   /** Whether the network is known, and passes a test. */
   private static boolean has(TrainingRun run, Predicate<Architecture> test) {
     try {
-      return ImportedNetwork.isComputable(run) && test.test(RunDefinition.architecture(run));
+      return ImportedNetwork.hasLayers(run) && test.test(RunDefinition.architecture(run));
     } catch (IllegalArgumentException e) {
       return false; // other rules say what is wrong with the network
     }

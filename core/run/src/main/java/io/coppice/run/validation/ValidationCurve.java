@@ -2,7 +2,7 @@ package io.coppice.run.validation;
 
 import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.validation.Steering.Validity;
+import io.coppice.run.validation.RoundControl.Validity;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundValidated;
 import java.util.ArrayList;
@@ -30,7 +30,7 @@ public final class ValidationCurve {
   private final RunDefinition run;
 
   /** By the round after which they apply. */
-  private final NavigableMap<Integer, Steering> steerings = new TreeMap<>();
+  private final NavigableMap<Integer, RoundControl> controls = new TreeMap<>();
 
   /** By the round of their model. */
   private final NavigableMap<Integer, ValidationScore> scores = new TreeMap<>();
@@ -43,11 +43,11 @@ public final class ValidationCurve {
    * Takes a mask of any run. Its sums are about the model that the round before it started from.
    */
   public void take(MaskPublished mask) {
-    if (run.isSteered()) {
+    if (run.usesValidation()) {
       int round = mask.getEffectiveRound() - 1;
-      Steering steering = Steering.of(run, mask);
-      steerings.put(round, steering);
-      steering.sums().ifPresent(sums -> add(ValidationScore.of(run, round - 1, sums)));
+      RoundControl control = RoundControl.of(run, mask);
+      controls.put(round, control);
+      control.sums().ifPresent(sums -> add(ValidationScore.of(run, round - 1, sums)));
     }
   }
 
@@ -83,7 +83,7 @@ public final class ValidationCurve {
 
   /** Neurons in each hidden layer after a round; empty unless the run is steered. */
   public Optional<Integer> width(int round) {
-    return Optional.ofNullable(steerings.floorEntry(round)).map(entry -> entry.getValue().width());
+    return Optional.ofNullable(controls.floorEntry(round)).map(entry -> entry.getValue().width());
   }
 
   /**
@@ -94,7 +94,7 @@ public final class ValidationCurve {
     // Just after a change of the width, the model is not the one that was validated or tested.
     int last = isResized(lastRound) ? lastRound - 1 : lastRound;
     return near(last)
-        .filter(_ -> run.isSteered())
+        .filter(_ -> run.usesValidation())
         .map(
             end ->
                 scores.subMap(0, last).values().stream()
@@ -115,7 +115,7 @@ public final class ValidationCurve {
 
   /** Whether the sums of any round were of this kind. */
   public boolean has(Validity validity) {
-    return steerings.values().stream().anyMatch(steering -> steering.validity() == validity);
+    return controls.values().stream().anyMatch(control -> control.validity() == validity);
   }
 
   /** A score for people, such as {@code validation error 0.123}. */
@@ -129,13 +129,13 @@ public final class ValidationCurve {
 
   /** All that {@link #changeAfter} has to say, oldest first. */
   public List<String> changes() {
-    return steerings.keySet().stream().flatMap(round -> changeAfter(round).stream()).toList();
+    return controls.keySet().stream().flatMap(round -> changeAfter(round).stream()).toList();
   }
 
   /** What changed after a round, and why, as a sentence. */
   public Optional<String> changeAfter(int round) {
-    Steering before = steerings.get(round - 1);
-    Steering now = steerings.get(round);
+    RoundControl before = controls.get(round - 1);
+    RoundControl now = controls.get(round);
     if (before == null || now == null) {
       return Optional.empty();
     }

@@ -8,7 +8,7 @@ import io.coppice.data.ImageFit;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.PruningPolicy;
@@ -92,7 +92,7 @@ public record Assessment(Level level, String text) {
       return ofNoisyValidation(run, isTested);
     }
     ValidationCurve curve = run.validation();
-    if (curve.has(Steering.Validity.IMPOSSIBLE)) {
+    if (curve.has(RoundControl.Validity.IMPOSSIBLE)) {
       return Optional.of(
           new Assessment(
               Level.DOUBTFUL,
@@ -102,7 +102,7 @@ public record Assessment(Level level, String text) {
     int round = run.bestTrainedRound().map(RoundProgress::round).orElse(run.lastClosedRound());
     boolean wasValidated =
         curve.newest().isPresent() || run.run().definition().getEarlierError() != null;
-    if (run.run().isSteered() && curve.near(round).isEmpty() && wasValidated) {
+    if (run.run().usesValidation() && curve.near(round).isEmpty() && wasValidated) {
       // Abstaining at the end must not undo the bad scores before.
       return curve
           .newest()
@@ -244,7 +244,7 @@ public record Assessment(Level level, String text) {
   }
 
   private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
-    if (run.run().isSteered()) {
+    if (run.run().usesValidation()) {
       return run.bestLargerVerdict()
           .filter(
               wider ->

@@ -40,7 +40,7 @@ public final class MetricsSummary {
   private static final double NEGLIGIBLE = 0.01;
 
   /** Share by which the loss may rise, because longer training makes a model too sure. */
-  private static final double HARMLESS_RISE = 0.15;
+  private static final double MAX_SAFE_RISE = 0.15;
 
   /** Times the loss of guessing. Accurate models with noise reach about half of that. */
   private static final double DIVERGED = 4;
@@ -222,7 +222,7 @@ public final class MetricsSummary {
    * too.
    */
   boolean isWorseThan(MetricsSummary other) {
-    double harmless = Math.max(HARMLESS_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
+    double harmless = Math.max(MAX_SAFE_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
     return scoresClearlyBelow(other)
         || (!beats(other) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
   }
@@ -284,7 +284,7 @@ public final class MetricsSummary {
 
   /** Whether the loss is far above that of giving all classes the same probability. */
   boolean hasDiverged() {
-    return run.isComputable()
+    return run.hasLayers()
         && answers instanceof ClassMetrics classes
         && loss() > DIVERGED * Math.log(Math.max(2, classes.samples().size()));
   }

@@ -65,7 +65,7 @@ public record PruningSavings(List<Row> rows, String note) {
   public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
     List<Row> rows = new ArrayList<>();
     // A steered network may also grow, so it has no unpruned size to compare with.
-    if (!view.run().isSteered()
+    if (!view.run().usesValidation()
         && !summed(view).isEmpty()
         && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));

@@ -46,7 +46,7 @@ public final class RunJson {
                     .put("round", score.round())
                     .put("error", score.error())
                     .put("text", run.validation().text(score)));
-    if (run.run().isSteered()) {
+    if (run.run().usesValidation()) {
       run.validation().changes().forEach(node.putArray("decisions")::add);
     }
     run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));

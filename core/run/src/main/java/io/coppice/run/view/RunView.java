@@ -404,7 +404,7 @@ public final class RunView implements AutoCloseable {
   /** Whether a last evaluation is likely: there was an earlier one, or none was due. */
   public boolean expectsVerdict() {
     return newestVerdict().or(this::firstVerdict).isPresent()
-        || (run.isComputable() && run.hasExactSums());
+        || (run.hasLayers() && run.hasExactSums());
   }
 
   /** The run with its last evaluation. It waits for that until a minute after the end. */
@@ -523,7 +523,7 @@ public final class RunView implements AutoCloseable {
 
   /** What the partners' validation says about the result, as a sentence. */
   public Optional<String> validatedResult() {
-    return (run.isSteered() ? validation.near(resultRound()) : validation.newest())
+    return (run.usesValidation() ? validation.near(resultRound()) : validation.newest())
         .map(
             score ->
                 "On rows that the partners held out: %s after round %d, where 0 is perfect and 1 is guessing."
@@ -763,7 +763,7 @@ public final class RunView implements AutoCloseable {
   Optional<MetricsSummary> comparableStart() {
     return firstVerdict()
         .filter(_ -> run.firstRound() == 0 && masks.containsKey(0))
-        .filter(_ -> isSmall(masks.get(0)) || cutsAgain() || run.isSteered());
+        .filter(_ -> isSmall(masks.get(0)) || cutsAgain() || run.usesValidation());
   }
 
   /** Its first model never answers them, which older test data do not show. */

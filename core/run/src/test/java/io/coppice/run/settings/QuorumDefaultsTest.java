@@ -21,7 +21,7 @@ class QuorumDefaultsTest {
         .build();
   }
 
-  private static <T> String usual(Setting<T> setting, TrainingRun run) {
+  private static <T> String defaultValue(Setting<T> setting, TrainingRun run) {
     return Optional.ofNullable(setting.fallback().apply(run))
         .map(setting.type().writer())
         .orElse(null);
@@ -32,9 +32,9 @@ class QuorumDefaultsTest {
   void onlyNoiseAndAFourthPartnerAllowOutages(
       int partners, boolean hasNoise, int quorum, String patience) {
     TrainingRun run = hasNoise ? Partners.withNoise(run(partners), 8) : run(partners);
-    assertThat(usual(Settings.PARTNER_QUORUM, run)).isEqualTo("" + quorum);
+    assertThat(defaultValue(Settings.PARTNER_QUORUM, run)).isEqualTo("" + quorum);
     run.getPrivacy().setQuorum(quorum);
-    assertThat(usual(Settings.PARTNER_PATIENCE, run)).isEqualTo(patience);
+    assertThat(defaultValue(Settings.PARTNER_PATIENCE, run)).isEqualTo(patience);
   }
 
   @Test

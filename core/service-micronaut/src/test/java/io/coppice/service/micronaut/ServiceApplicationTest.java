@@ -72,12 +72,12 @@ class ServiceApplicationTest {
   }
 
   @Test
-  void onlyTheUsualPortMayBeTaken() {
+  void onlyTheDefaultPortMayBeTaken() {
     assertThatThrownBy(() -> open(port))
         .isInstanceOf(UserError.class)
         .hasMessageEndingWith("(--http-port): Address already in use.");
-    try (HealthServer first = open(HealthServer.USUAL_PORT);
-        HealthServer second = open(HealthServer.USUAL_PORT)) {
+    try (HealthServer first = open(HealthServer.DEFAULT_PORT);
+        HealthServer second = open(HealthServer.DEFAULT_PORT)) {
       assertThat(second.port()).isPositive().isNotEqualTo(first.port());
     }
   }

@@ -19,8 +19,8 @@ final class Attendance {
   static final char SILENT = 's';
 
   private static final char UNKNOWN = ' ';
-  private static final char SHORTEST = 'A';
-  private static final char LONGEST = 'z';
+  private static final char MIN_LETTER = 'A';
+  private static final char MAX_LETTER = 'z';
 
   private final StringBuilder fates = new StringBuilder(0);
   private final StringBuilder training = new StringBuilder(0);
@@ -49,7 +49,7 @@ final class Attendance {
   /** A duration as a letter. A is a millisecond; every third letter doubles it. */
   private static char letter(double seconds) {
     double doublings = Math.log(Math.max(seconds, 1e-3) * 1e3) / Math.log(2);
-    return (char) Math.min(LONGEST, SHORTEST + Math.round(3 * doublings));
+    return (char) Math.min(MAX_LETTER, MIN_LETTER + Math.round(3 * doublings));
   }
 
   /** What the agents did, one letter each. */

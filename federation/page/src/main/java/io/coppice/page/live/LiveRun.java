@@ -248,7 +248,7 @@ final class LiveRun {
     if (before >= run().firstRound()) {
       change(before).decidedAt = entry.timestamp();
     }
-    if (run().isSteered() && before > 0) {
+    if (run().usesValidation() && before > 0) {
       change(before - 1); // the mask has the validation of its model
     }
     if (mask.getCost() != null) {

@@ -70,10 +70,10 @@ public final class PlainDisplay implements RunDisplay {
   private boolean show(RunView view, int number) {
     Optional<RoundProgress> round = view.round(number);
     if (!view.run().isEvaluated(number) && number != view.lastRound()) {
-      return round.isPresent() || !view.run().isSteered();
+      return round.isPresent() || !view.run().usesValidation();
     }
     boolean isTested = round.flatMap(RoundProgress::verdict).isPresent();
-    if (!view.run().isSteered()) {
+    if (!view.run().usesValidation()) {
       round.filter(_ -> isTested).ifPresent(tested -> print(view, tested));
       return isTested || hasLaterTest(view, number);
     }

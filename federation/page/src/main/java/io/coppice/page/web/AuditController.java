@@ -81,8 +81,7 @@ class AuditController {
     synchronized (this) { // each request holds a model
       Optional<TrainedModel> model =
           found
-              .filter(
-                  one -> one.isComputable() && !view.isArchived() && view.lastClosedRound() >= 0)
+              .filter(one -> one.hasLayers() && !view.isArchived() && view.lastClosedRound() >= 0)
               .map(one -> TrainedModels.of(source, one, TrainedModels.best(source, view)));
       return HttpResponse.ok(PruningSavings.of(view, model).json().toString());
     }

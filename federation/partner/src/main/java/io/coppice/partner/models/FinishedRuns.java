@@ -174,7 +174,7 @@ final class FinishedRuns {
     boolean isLastDispensable =
         last > 0
             && run.algorithm().predictsAfter(run, last - 1)
-            && (run.isSteered() || !run.newMaskAfter(last));
+            && (run.usesValidation() || !run.newMaskAfter(last));
     return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
   }
 

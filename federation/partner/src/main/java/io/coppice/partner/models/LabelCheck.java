@@ -57,7 +57,7 @@ public final class LabelCheck {
     Optional<ClassMetrics> common =
         view.bestRound().flatMap(RoundProgress::verdict).flatMap(MetricsSummary::classes);
     if (common.isEmpty()
-        || !run.isComputable()
+        || !run.hasLayers()
         || view.isArchived()
         || !run.layout().equals(agreed.layout())) {
       return Optional.empty();

@@ -42,7 +42,7 @@ import java.util.function.Consumer;
 public final class LocalBaseline {
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(500);
-  private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
+  private static final Duration MAX_PAUSE = Duration.ofHours(1);
 
   private final PartnerHome home;
   private final EventLog log;
@@ -100,7 +100,7 @@ public final class LocalBaseline {
     } else if (hasRunEnded.getAndSet(false)) {
       look(data, FIRST_PAUSE);
     } else if (lastLook.plus(pause).isBefore(Instant.now())) {
-      look(data, Collections.min(List.of(pause.multipliedBy(2), LONGEST_PAUSE)));
+      look(data, Collections.min(List.of(pause.multipliedBy(2), MAX_PAUSE)));
     }
   }
 
@@ -111,7 +111,7 @@ public final class LocalBaseline {
       if (finished.takeNew(
           (view, series, card, sum) ->
               choose(view, series, knowing(card, view.run(), sum, data), data))) {
-        pause = LONGEST_PAUSE;
+        pause = MAX_PAUSE;
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -251,7 +251,7 @@ public final class LocalBaseline {
       return new LinearDiscriminant(run.architecture().stack())
           .solve(train, Personalisation.initial(log, run));
     }
-    Dataset usable = RareValueSuppression.withoutWildValues(train);
+    Dataset usable = RareValueSuppression.clipOutliers(train);
     Datasets.Parts parts = Datasets.holdOut(usable);
     SoloTrainer trainer = run.soloTrainer(Personalisation.initial(log, run), this::awaitIdle);
     Dataset judged = parts.test().size() > 0 ? parts.test() : usable;

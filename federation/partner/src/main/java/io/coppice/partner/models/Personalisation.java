@@ -108,7 +108,7 @@ public record Personalisation(
       Dataset own,
       Optional<Dataset> test,
       Runnable pause) {
-    Dataset all = RareValueSuppression.withoutWildValues(run.preprocess(own));
+    Dataset all = RareValueSuppression.clipOutliers(run.preprocess(own));
     Datasets.Parts parts = Datasets.holdOut(all);
     if (parts.test().size() == 0) {
       throw new DataFormatException("There are too few samples to set some aside for validation.");

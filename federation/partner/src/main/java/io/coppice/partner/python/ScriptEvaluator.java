@@ -37,7 +37,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
 
   /** Refuses runs that somebody else evaluates. */
   static void check(RunDefinition run) {
-    if (run.isComputable() || !run.algorithm().trainsNetwork()) {
+    if (run.hasLayers() || !run.algorithm().trainsNetwork()) {
       throw UserError.badInput(
           "Coppice can compute the network of run %s, so 'coppice host' evaluates it: start that with --test-data.",
           run.id());

@@ -60,7 +60,9 @@ public final class FedAvg extends NetworkAlgorithm {
         training.getWeights() == UpdateWeights.SAMPLES ? Long.MAX_VALUE : run.samplesPerRound();
     double path = run.learningRate(round) * training.getLocalSteps();
     return new UpdateLimits(
-        RunDefinition.isProposal(round) ? run.definition().getInitialPruning().getSamples() : usual,
+        RunDefinition.isInitialPruning(round)
+            ? run.definition().getInitialPruning().getSamples()
+            : usual,
         MAX_GRADIENT * path,
         Double.POSITIVE_INFINITY);
   }

@@ -71,7 +71,7 @@ final class LocalWork implements ClientWork {
 
   @Override
   public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
-    return RunDefinition.isProposal(model.nextRound())
+    return RunDefinition.isInitialPruning(model.nextRound())
         ? new InitialWork(run, agentId, turn)
             .prune(model, data.initialPruning().orElse(data.train()), device)
         : Optional.of(train(model, turn));

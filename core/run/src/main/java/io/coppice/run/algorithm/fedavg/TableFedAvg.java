@@ -15,7 +15,7 @@ import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.PruningPolicy;
@@ -47,7 +47,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   @Override
   public List<Choice<?>> defaults() {
     return List.of(
-        new Choice<>(Settings.NETWORK, Steering.NETWORK, "its width can change"),
+        new Choice<>(Settings.NETWORK, RoundControl.NETWORK, "its width can change"),
         new Choice<>(
             Settings.POLICY, WidthPolicy.NAME, "validation decides how many neurons are needed"));
   }
@@ -58,7 +58,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
         Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
         Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
         Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
-        Settings.MAX_WIDTH.otherwise(_ -> Steering.MAX_WIDTH),
+        Settings.MAX_WIDTH.otherwise(_ -> RoundControl.MAX_WIDTH),
         Settings.WIDTH.otherwise(run -> Math.min(64, run.getPruning().getMaxWidth())),
         Settings.BITS.otherwise(FedAvg::bits),
         Settings.IMPORTANCE_ENCODING.otherwise(
@@ -68,7 +68,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   /** The largest learning rate that a private run allows for its batch. */
   private static double learningRate(TrainingRun run) {
     return Math.min(
-        DataSettings.hasTarget(run) ? 0.1 : Steering.MAX_LEARNING_RATE,
+        DataSettings.hasTarget(run) ? 0.1 : RoundControl.MAX_LEARNING_RATE,
         run.getTraining().getBatchSize() / 100.0);
   }
 
@@ -79,12 +79,12 @@ public final class TableFedAvg extends NetworkAlgorithm {
     PruningPolicy pruning = definition.getPruning();
     problems.expect(
         ImportedNetwork.isBuiltIn(definition)
-            && definition.getArchitecture().getNetwork().equals(Steering.NETWORK)
+            && definition.getArchitecture().getNetwork().equals(RoundControl.NETWORK)
             && !run.dataSpec().columns().isEmpty(),
         Settings.NETWORK,
         "Algorithm %s needs a table and the network %s; use fedavg for others.",
         name(),
-        Steering.NETWORK);
+        RoundControl.NETWORK);
     problems.expect(
         List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING).contains(pruning.getPolicy())
             && definition.getInitialPruning() == null,

@@ -14,7 +14,7 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.LocalTraining;
@@ -53,35 +53,35 @@ final class TableWork implements ClientWork {
 
   @Override
   public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
-    Steering steering = Steering.of(run, model.published());
-    if (steering.rate() == 0) {
+    RoundControl control = RoundControl.of(run, model.published());
+    if (control.rate() == 0) {
       throw new RefusedException(
           AbsenceReason.LOG,
           "Run %s asks for another round, although its validation has ended it.",
           run.id());
     }
-    if (!model.mask().equals(UnitMasks.ofWidth(run.architecture().stack(), steering.width()))) {
+    if (!model.mask().equals(UnitMasks.ofWidth(run.architecture().stack(), control.width()))) {
       throw new RefusedException(
           AbsenceReason.LOG,
           "Mask %d of run %s has other neurons than the definition allows.",
           model.maskVersion(),
           run.id());
     }
-    return Optional.of(device.compute(() -> update(model, steering, turn)));
+    return Optional.of(device.compute(() -> update(model, control, turn)));
   }
 
-  private ClientUpdate update(RunModel model, Steering steering, Turn turn) {
+  private ClientUpdate update(RunModel model, RoundControl control, Turn turn) {
     long start = System.nanoTime();
     int round = model.nextRound();
-    if (trainer == null || trainer.width() != steering.width()) {
+    if (trainer == null || trainer.width() != control.width()) {
       trainer =
           new NestedTrainer(
-              run.architecture(), run.loss(), steering.width(), training.getBatchSize());
+              run.architecture(), run.loss(), control.width(), training.getBatchSize());
     }
     boolean isSizing =
-        Steering.maySize(run, round)
+        RoundControl.maySize(run, round)
             && heldOut.isPresent()
-            && steering.validity() != Steering.Validity.TOO_FEW;
+            && control.validity() != RoundControl.Validity.TOO_FEW;
     float[] errors =
         heldOut
             .map(rows -> validate(model.parameters(), rows, isSizing))
@@ -91,7 +91,7 @@ final class TableWork implements ClientWork {
             train,
             samples(round),
             model.parameters(),
-            steering.rate() * run.learningRate(round),
+            control.rate() * run.learningRate(round),
             isSizing,
             () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
     double seconds = ClientUpdate.secondsSince(start);
@@ -101,7 +101,7 @@ final class TableWork implements ClientWork {
         done
             * Math.min(
                 RunDefinition.MAX_DECAY,
-                run.weightDecay(round) * steering.rate() * penalty(steering));
+                run.weightDecay(round) * control.rate() * penalty(control));
     return new ClientUpdate(
         round,
         model.maskVersion(),
@@ -118,9 +118,9 @@ final class TableWork implements ClientWork {
    * up to the ratio of noise to signal. Beyond that, the decay itself would raise the error, and
    * cause the next stall.
    */
-  private static double penalty(Steering steering) {
-    double error = Math.min(0.99, steering.sums().map(ValidationSums::relativeError).orElse(0.0));
-    return Math.min(1 / (steering.rate() * steering.rate()), Math.max(2, error / (1 - error)));
+  private static double penalty(RoundControl control) {
+    double error = Math.min(0.99, control.sums().map(ValidationSums::relativeError).orElse(0.0));
+    return Math.min(1 / (control.rate() * control.rate()), Math.max(2, error / (1 - error)));
   }
 
   /** The half's error is published only while a decision needs it. */

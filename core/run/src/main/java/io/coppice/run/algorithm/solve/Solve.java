@@ -141,7 +141,7 @@ public final class Solve extends NetworkAlgorithm {
       // The sums of a network's raw inputs would be pictures, or cross tables of people.
       checkArgument(
           !ImportedNetwork.isBuiltIn(run)
-              && defined.isComputable()
+              && defined.hasLayers()
               && defined.architecture().height() > 1,
           "it must be a pretrained one for images, such as mobilenet");
       checkArgument(

@@ -32,7 +32,7 @@ public final class Statistics extends SumAlgorithm {
   public static final String NAME = "statistics";
 
   /** Leaves room in an id for the suffix and a number. */
-  private static final int LONGEST_STEM = 48;
+  private static final int MAX_STEM_CHARS = 48;
 
   @Override
   public String name() {
@@ -51,7 +51,7 @@ public final class Statistics extends SumAlgorithm {
 
   /** The id of the statistics before a training run. Further attempts add a number. */
   public static String idBefore(String training) {
-    return training.substring(0, Math.min(training.length(), LONGEST_STEM)) + "-" + NAME;
+    return training.substring(0, Math.min(training.length(), MAX_STEM_CHARS)) + "-" + NAME;
   }
 
   @Override

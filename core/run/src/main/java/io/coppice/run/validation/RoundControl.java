@@ -10,14 +10,15 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * How the next round of a {@linkplain RunDefinition#isSteered steered} run trains. It travels in
- * the figures of a mask, so keepers and audit recompute it like any other mask decision.
+ * How the next round of a {@linkplain RunDefinition#usesValidation steered} run trains. It travels
+ * in the figures of a mask, so keepers and audit recompute it like any other mask decision.
  *
  * @param width neurons in each hidden layer
  * @param rate factor on the scheduled learning rate, from 0 to 1; 0 ends the run
  * @param sums of the round before; empty if they say nothing
  */
-public record Steering(int width, double rate, Validity validity, Optional<ValidationSums> sums) {
+public record RoundControl(
+    int width, double rate, Validity validity, Optional<ValidationSums> sums) {
 
   /** The network whose width can change. */
   public static final String NETWORK = "elastic";
@@ -55,7 +56,7 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
   }
 
   /** Reads a mask. Whatever it claims, width and rate stay within the definition's limits. */
-  public static Steering of(RunDefinition run, MaskPublished mask) {
+  public static RoundControl of(RunDefinition run, MaskPublished mask) {
     Map<String, Double> figures = new HashMap<>();
     // No decision stands behind the first mask, so nobody has verified its figures.
     mask.getFigures().stream()
@@ -70,7 +71,7 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
             figures.getOrDefault("error", 0.0),
             figures.getOrDefault("half_error", 0.0),
             figures.getOrDefault("guess_error", 0.0));
-    return new Steering(
+    return new RoundControl(
         Math.clamp(
             figures.getOrDefault("width", (double) limits.getWidth()).longValue(),
             2,
@@ -100,7 +101,7 @@ public record Steering(int width, double rate, Validity validity, Optional<Valid
 
   /** Whether a mask of any run says that no further round should open. */
   public static boolean ends(RunDefinition run, MaskPublished mask) {
-    return run.isSteered() && of(run, mask).rate == 0;
+    return run.usesValidation() && of(run, mask).rate == 0;
   }
 
   /** Whether the width may still change after a round. */

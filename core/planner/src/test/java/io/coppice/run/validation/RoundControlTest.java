@@ -29,12 +29,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What follows from the validation sums of three partners, also if one of them lies. */
-class SteeringTest {
+class RoundControlTest {
 
   private static final KeyPair KEY = Signatures.newKeyPair();
 
   private final Random random = new Random(1);
-  private final List<Steering> steerings = new ArrayList<>();
+  private final List<RoundControl> controls = new ArrayList<>();
   private ValidationCurve curve;
 
   /** Two partners report these errors. */
@@ -60,8 +60,8 @@ class SteeringTest {
 
     curve = new ValidationCurve(run);
     curve.take(published);
-    steerings.clear();
-    for (int round = 0; round < 50 && !Steering.ends(run, published); round++) {
+    controls.clear();
+    for (int round = 0; round < 50 && !RoundControl.ends(run, published); round++) {
       float[] sum =
           ValidationSums.upload(error.applyAsDouble(round), error.applyAsDouble(round) + lead, 1);
       float[] other = third.apply(sum.clone());
@@ -76,13 +76,13 @@ class SteeringTest {
       published.setFigures(decision.toLog());
       mask = decision.mask();
       curve.take(published);
-      steerings.add(Steering.of(run, published));
-      assertThat(mask.kept(1)).isEqualTo(steerings.getLast().width() * steerings.getLast().width());
+      controls.add(RoundControl.of(run, published));
+      assertThat(mask.kept(1)).isEqualTo(controls.getLast().width() * controls.getLast().width());
     }
   }
 
   private Stream<Integer> widths() {
-    return steerings.stream().map(Steering::width).distinct();
+    return controls.stream().map(RoundControl::width).distinct();
   }
 
   private static double falling(int round) {
@@ -91,7 +91,8 @@ class SteeringTest {
 
   @Test
   void growsWhileNeuronsHelpUpToTheCeiling() {
-    steer(SteeringTest::falling, 0.05, same -> same, "pruning.width=16", "pruning.max-width=64");
+    steer(
+        RoundControlTest::falling, 0.05, same -> same, "pruning.width=16", "pruning.max-width=64");
     assertThat(widths()).containsExactly(16, 32, 64);
     assertThat(curve.changes().getFirst())
         .contains("After round 8", "grew from 16 to 32", "0.050 higher");
@@ -101,7 +102,7 @@ class SteeringTest {
 
   @Test
   void aFallingErrorAloneIsNoReasonToGrow() {
-    steer(SteeringTest::falling, 0, same -> same);
+    steer(RoundControlTest::falling, 0, same -> same);
     assertThat(widths()).containsExactly(64);
   }
 
@@ -117,17 +118,17 @@ class SteeringTest {
   void overfittingEndsTheRunAlsoWithoutPruning() {
     steer(round -> 0.5 + 0.01 * Math.abs(round - 6), 0, same -> same, "pruning.policy=none");
     assertThat(widths()).containsExactly(64);
-    assertThat(steerings.stream().map(Steering::rate).distinct())
+    assertThat(controls.stream().map(RoundControl::rate).distinct())
         .containsExactly(1.0, 0.5, 0.25, 0.125, 0.0);
-    assertThat(curve.bestRound(steerings.size() - 1)).contains(5);
+    assertThat(curve.bestRound(controls.size() - 1)).contains(5);
   }
 
   @Test
   void aSmallPartnerLeavesAFixedSchedule() {
     steer(round -> 0.01 * round, 0, _ -> ValidationSums.abstention(random));
-    assertThat(steerings)
+    assertThat(controls)
         .hasSize(50)
-        .containsOnly(new Steering(64, 1, Steering.Validity.TOO_FEW, Optional.empty()));
+        .containsOnly(new RoundControl(64, 1, RoundControl.Validity.TOO_FEW, Optional.empty()));
     assertThat(curve.changes()).singleElement().asString().contains("too few people");
     assertThat(curve.bestRound(49)).isEmpty();
   }
@@ -148,22 +149,25 @@ class SteeringTest {
   @ParameterizedTest
   @ValueSource(floats = {-5, 1e6f, Float.NaN})
   void anImpossibleErrorDecidesNothing(float lie) {
-    steer(SteeringTest::falling, 0.05, _ -> new float[] {1, lie, 0, 1, 0});
-    assertThat(steerings)
+    steer(RoundControlTest::falling, 0.05, _ -> new float[] {1, lie, 0, 1, 0});
+    assertThat(controls)
         .hasSize(50)
-        .containsOnly(new Steering(64, 1, Steering.Validity.IMPOSSIBLE, Optional.empty()));
+        .containsOnly(new RoundControl(64, 1, RoundControl.Validity.IMPOSSIBLE, Optional.empty()));
   }
 
   @Test
   void inventedAgentsCannotDiluteTheError() {
-    steer(SteeringTest::falling, 0, own -> new float[] {1e6f, own[1], own[2], 1, 0});
-    assertThat(curve.has(Steering.Validity.IMPOSSIBLE)).isTrue();
+    steer(RoundControlTest::falling, 0, own -> new float[] {1e6f, own[1], own[2], 1, 0});
+    assertThat(curve.has(RoundControl.Validity.IMPOSSIBLE)).isTrue();
   }
 
   @Test
   void aPlausibleLieCannotExceedWhatOwnersAgreedTo() {
     steer(
-        SteeringTest::falling, 0, own -> new float[] {1, own[1], 9, 1, 0}, "pruning.max-width=32");
-    assertThat(steerings).allMatch(steering -> steering.width() == 32 && steering.rate() == 1);
+        RoundControlTest::falling,
+        0,
+        own -> new float[] {1, own[1], 9, 1, 0},
+        "pruning.max-width=32");
+    assertThat(controls).allMatch(control -> control.width() == 32 && control.rate() == 1);
   }
 }
