@@ -36,6 +36,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.function.BiFunction;
 import java.util.function.IntFunction;
+import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -268,6 +269,29 @@ class MeasuringTest {
             });
 
     assertThat(score(new float[] {0.5f, 0, 0, -0.5f}, table).error()).isBetween(least, most);
+  }
+
+  /** The amounts are log-normal, with a mean that grows with x. No noise is added. */
+  @Test
+  void skewedAmountsDoNotFavourAModelThatPredictsTooLittle() throws IOException {
+    define("data.target.mean=1 data.target.deviation=3.5");
+    AgentData data =
+        prepared(
+            table(
+                20_000,
+                20_000,
+                i -> {
+                  double x = 0.5 + i % 101 / 100.0;
+                  return x + "," + x * Math.exp(random.nextGaussian(-1.28, 1.6));
+                }));
+    ToDoubleFunction<Float> error =
+        share -> {
+          float[] model = {share / 3.5f, 0, 0, -1 / 3.5f};
+          Measurement sums = new Measurement(update(run.lastRound(), model, data));
+          return sums.of(Measurement.Sum.ERROR) / sums.of(Measurement.Sum.GUESSING_ERROR);
+        };
+
+    assertThat(error.applyAsDouble(1f)).isLessThan(1).isLessThan(error.applyAsDouble(0.41f));
   }
 
   /** A sure model has four times the error of guessing on each swapped label. */

@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.data.Dataset;
+import io.coppice.data.Target;
 import io.coppice.learning.training.CappedError;
 import io.coppice.learning.training.Scores;
 import io.coppice.run.AgentData;
@@ -32,6 +33,12 @@ final class MeasuringWork {
 
   private static final double MAX_GUESSING_ERROR = 1.5;
   private static final double MAX_GAIN = 4;
+
+  /** The largest {@link #errorUnit}. It costs a factor of about five in precision. */
+  private static final double MAX_ERROR_UNIT = 16;
+
+  /** A target whose mean is nearer to 0 than this many deviations is no amount, but centred. */
+  private static final double MIN_MEAN_OF_AMOUNTS = 0.05;
 
   /** The error of an answer that is no number. */
   private static final double ERROR_CAP = 1e6;
@@ -67,7 +74,10 @@ final class MeasuringWork {
     CappedError capped = new CappedError(run.architecture(), run.loss(), ERROR_CAP);
     double[] errors = capped.of(model.parameters(), model.mask(), heldOut);
     double[] guessing = capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), heldOut);
+    double unit = run.dataSpec().target().map(MeasuringWork::errorUnit).orElse(1.0);
     for (int i = 0; i < errors.length; i++) {
+      errors[i] /= unit;
+      guessing[i] /= unit;
       // Separate caps would hide what the model gains on rare large amounts. So the gain has a
       // wider one.
       double baseline = Math.min(guessing[i], MAX_GUESSING_ERROR);
@@ -79,6 +89,15 @@ final class MeasuringWork {
               Sum.GUESSING_ERROR,
               baseline / ERROR_LENGTH));
     }
+  }
+
+  /**
+   * Widens the caps for amounts whose deviation exceeds their mean, such as costs. A few people
+   * have most of such a total, so narrow caps would favour a model that predicts far too little.
+   */
+  private static double errorUnit(Target target) {
+    double mean = Math.abs(target.mean()) / target.deviation();
+    return mean < MIN_MEAN_OF_AMOUNTS ? 1 : Math.clamp(1 / (mean * mean), 1, MAX_ERROR_UNIT);
   }
 
   private void addResiduals(Dataset data) {
