@@ -3,6 +3,7 @@ package io.coppice.audit;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.Admission;
@@ -18,6 +19,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Topic;
+import java.util.Map;
 import java.util.Optional;
 
 /** Checks that a run starts from the model of the earlier run that it names. */
@@ -27,9 +29,14 @@ public final class Lineage {
    * A model that follows from signed records.
    *
    * @param growingSums as in {@link Verification}
+   * @param scores as in {@link Verification}, up to the model's round
    * @param sum the aggregate of the model's round, if the algorithm solves a head
    */
-  public record Replay(RunModel model, Optional<Diagnostic> growingSums, Optional<long[]> sum) {}
+  public record Replay(
+      RunModel model,
+      Optional<Diagnostic> growingSums,
+      Map<Integer, NoisyScore> scores,
+      Optional<long[]> sum) {}
 
   /** Which updates a replay of a private run downloads and sums again. */
   public enum Updates {
@@ -255,7 +262,8 @@ public final class Lineage {
       if (relies && !run.mayLackKeepers()) { // no keeper signs a dropped round
         pass.trustSumsBefore(isConfirmed ? Integer.MAX_VALUE : round);
       }
-      Replay replay = new Replay(pass.modelAfter(round), pass.growingSums(), pass.lastSum());
+      Replay replay =
+          new Replay(pass.modelAfter(round), pass.growingSums(), pass.scores(), pass.lastSum());
       if (isConfirmed) {
         pass.verifyBefore(round + 2); // the next round has the signatures
       }

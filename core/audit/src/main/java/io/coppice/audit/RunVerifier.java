@@ -2,6 +2,7 @@ package io.coppice.audit;
 
 import io.coppice.audit.AggregateVerifier.Aggregates;
 import io.coppice.common.Diagnostic;
+import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.UpdateShape;
@@ -29,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
@@ -78,6 +80,7 @@ public final class RunVerifier {
   private boolean sealFound;
   private Optional<String> pending = Optional.empty();
   private int withoutVerdict;
+  private final Map<Integer, NoisyScore> scores = new TreeMap<>();
   private final SignedPast signedPast = new SignedPast();
 
   /**
@@ -134,6 +137,7 @@ public final class RunVerifier {
         outages.summary(),
         noise.warning(),
         growingSums,
+        scores,
         pending,
         withoutVerdict,
         violation);
@@ -220,6 +224,11 @@ public final class RunVerifier {
 
     Optional<long[]> lastSum() {
       return Optional.ofNullable(folded).map(FoldedRound::sum);
+    }
+
+    /** Returns the validation scores of a run with noise, by the rounds that are folded so far. */
+    Map<Integer, NoisyScore> scores() {
+      return Map.copyOf(scores);
     }
 
     Optional<Diagnostic> growingSums() {
@@ -361,6 +370,7 @@ public final class RunVerifier {
         throw new IllegalStateException(
             "Round " + closed.getRound() + " is verified, but cannot be folded.");
       }
+      fold.noisyScore().ifPresent(score -> scores.put(closed.getRound(), score));
     }
 
     private void readMaskAfter(ClosedRound round, Map<String, UpdateSubmitted> contributed) {

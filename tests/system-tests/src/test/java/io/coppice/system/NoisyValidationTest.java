@@ -2,10 +2,14 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.schemas.RoundValidated;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,7 +36,7 @@ class NoisyValidationTest extends CoalitionStory {
   }
 
   @Test
-  void shiftedNumbersAtOnePartnerHoldTheModelBack() throws IOException {
+  void shiftedNumbersAtOnePartnerHoldTheModelBack() throws Exception {
     write(operator.file("test.csv"), HEAD, patients(9, 0).subList(0, 300));
     startHost();
     found(HEAD, site -> patients(site, 0), "north", "east", "west");
@@ -59,5 +63,26 @@ class NoisyValidationTest extends CoalitionStory {
     assertThat(status("month-3").path("warning").asText()).contains("validation error rose");
     assertThat(joins.get(north).output()).contains("month-3 has failed the partners' validation");
     assertThat(north.file("north/current").toRealPath()).isEqualTo(current);
+
+    inventScore("month-3", 2);
+    assertThat(command("run watch month-3"))
+        .contains("validation error 0.050 ± 0.010 (as reported)");
+    assertThat(command("result month-3 --out " + operator.file("result")))
+        .contains("validation error rose")
+        .doesNotContain("0.050 ± 0.010", "(as reported)");
+    assertThat(operator.file("result/model.onnx.card.json"))
+        .content()
+        .doesNotContain("0.050 ± 0.010");
+  }
+
+  private void inventScore(String id, int round) throws InterruptedException {
+    EventLog log = openLog();
+    RunDefinition run = log.find(Optional.of(id)).orElseThrow();
+    try (TransactionalWriter writer =
+        new TransactionalWriter(log.cluster(), "invented", run.id())) {
+      writer.begin();
+      writer.sendMetric(log.serdes(), new RoundValidated(round, 0.05, 0.005));
+      writer.commit();
+    }
   }
 }

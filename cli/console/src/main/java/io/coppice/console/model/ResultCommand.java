@@ -80,6 +80,7 @@ public final class ResultCommand extends Subcommand {
             directory + " exists already: remove it, or choose another directory with --out.");
       }
       Verified verified = verify(open, run, directory);
+      view.validation().prove(verified.run().scores());
       Optional<RoundProgress> best = view.bestRound();
       out.printf("Run %s is verified. Its seal is %s.%n", run.id(), verified.run().head());
       view.protection().ofModel().forEach(out::println);
@@ -110,6 +111,9 @@ public final class ResultCommand extends Subcommand {
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           verdict(best),
           view.sizeAfter(model.round(), model.mask().density()));
+      if (best.flatMap(RoundProgress::verdict).isPresent()) {
+        out.println("That test score is as reported; the log cannot prove it.");
+      }
       view.validatedResult().ifPresent(out::println);
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);

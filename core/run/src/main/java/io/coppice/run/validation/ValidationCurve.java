@@ -1,6 +1,7 @@
 package io.coppice.run.validation;
 
 import io.coppice.common.Figures;
+import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.RoundControl.Validity;
 import io.coppice.schemas.MaskPublished;
@@ -8,6 +9,7 @@ import io.coppice.schemas.RoundValidated;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -35,6 +37,8 @@ public final class ValidationCurve {
   /** By the round of their model. */
   private final NavigableMap<Integer, ValidationScore> scores = new TreeMap<>();
 
+  private boolean isProven;
+
   public ValidationCurve(RunDefinition run) {
     this.run = run;
   }
@@ -51,11 +55,31 @@ public final class ValidationCurve {
     }
   }
 
-  /** Takes the score of a run with noise. */
+  /** Takes the score that the pruning service reports for a run with noise. Nothing proves it. */
   public void take(RoundValidated event) {
-    if (run.hasDifferentialPrivacy() && run.holdsOut()) {
+    if (run.hasDifferentialPrivacy() && run.holdsOut() && !isProven) {
       add(new ValidationScore(event.getRound(), event.getError(), event.getStandardError(), 1));
     }
+  }
+
+  /**
+   * Replaces all reported scores of a run with noise by those of a verified replay.
+   *
+   * @param proven by round, from the signed sums
+   */
+  public void prove(Map<Integer, NoisyScore> proven) {
+    if (run.hasDifferentialPrivacy() && run.holdsOut()) {
+      isProven = true;
+      scores.clear();
+      proven.forEach(
+          (round, score) ->
+              add(new ValidationScore(round, score.error(), score.standardError(), 1)));
+    }
+  }
+
+  /** Whether the scores are only what the pruning service reports. */
+  public boolean isReported() {
+    return run.hasDifferentialPrivacy() && !isProven;
   }
 
   private void add(ValidationScore score) {
@@ -124,7 +148,8 @@ public final class ValidationCurve {
         + Figures.decimals(score.error(), 3)
         + (run.hasDifferentialPrivacy()
             ? " ± " + Figures.decimals(2 * score.standardError(), 3)
-            : "");
+            : "")
+        + (isReported() ? " (as reported)" : "");
   }
 
   /** All that {@link #changeAfter} has to say, oldest first. */

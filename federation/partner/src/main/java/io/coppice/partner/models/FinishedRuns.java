@@ -122,18 +122,14 @@ final class FinishedRuns {
   /** Returns false if it should be tried again. */
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     RunDefinition run = view.run();
-    Assessment assessment = Assessment.of(view);
     int round = chooseRound(view);
-    assessment.diagnostic().ifPresent(line -> say.accept(line.about(run.id())));
     // The model that a run began with must not return after its owner has gone back from it.
-    if (assessment.level() == Assessment.Level.USELESS
-        || !run.algorithm().predictsAfter(run, round)
+    if (!run.algorithm().predictsAfter(run, round)
         || (round < 0
             && (KnownNetwork.hasPublicStart(run.definition())
                 || store.bestOf(series).isPresent()))) {
-      say.accept(
-          Diagnostic.info(
-              "Run " + run.id() + " produced no better model, so nothing changes for you."));
+      var _ = assess(view);
+      sayNoGain(run);
       return true;
     }
     try {
@@ -164,6 +160,17 @@ final class FinishedRuns {
     return true;
   }
 
+  private Assessment.Level assess(RunView view) {
+    Assessment assessment = Assessment.of(view);
+    assessment.diagnostic().ifPresent(line -> say.accept(line.about(view.run().id())));
+    return assessment.level();
+  }
+
+  private void sayNoGain(RunDefinition run) {
+    say.accept(
+        Diagnostic.info("Run %s produced no better model, so nothing changes for you.", run.id()));
+  }
+
   /**
    * The best round. Without a keeper it avoids the last, which only the others' updates can prove.
    */
@@ -182,6 +189,11 @@ final class FinishedRuns {
       throws IOException, InterruptedException {
     RunDefinition run = view.run();
     Lineage.Replay replay = provenance.replay(run, round);
+    view.validation().prove(replay.scores());
+    if (assess(view) == Assessment.Level.USELESS) {
+      sayNoGain(run);
+      return;
+    }
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view);
     replay.growingSums().ifPresent(card::warn);
     replay.growingSums().ifPresent(warning -> say.accept(warning.about(run.id())));
