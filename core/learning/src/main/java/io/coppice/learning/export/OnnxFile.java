@@ -11,6 +11,7 @@ import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
+import io.coppice.learning.onnx.BlendGraph;
 import io.coppice.learning.onnx.CalibrationGraph;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.PreparationGraph;
@@ -111,6 +112,10 @@ public final class OnnxFile {
                 onnx.addMetadataProps(
                     StringStringEntryProto.newBuilder().setKey(key).setValue(value)));
     CalibrationGraph.add(onnx, model.architecture(), model.offsets());
+    model
+        .blend()
+        .map(blend -> model.data().target().map(blend::inUnitOf).orElse(blend))
+        .ifPresent(blend -> BlendGraph.add(onnx, model.architecture(), blend));
     if (!isBare) {
       PreparationGraph.add(onnx, model.data(), model.architecture().width());
     }
@@ -165,7 +170,8 @@ public final class OnnxFile {
           Stream.ofNullable(about.get(OFFSETS))
               .flatMap(list -> Stream.of(list.split(",")))
               .map(Double::valueOf)
-              .toList());
+              .toList(),
+          BlendGraph.read(file, read));
     } catch (IllegalArgumentException e) {
       throw new DataFormatException(e, file + " has invalid metadata: " + e.getMessage());
     }

@@ -9,6 +9,7 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Predictor;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.DoubleSummaryStatistics;
@@ -21,6 +22,7 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
 import java.util.function.IntUnaryOperator;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -35,6 +37,36 @@ public final class Predictions {
 
   /** Guessing is perfect on data of one class, which would leave no margin. */
   private static final double MIN_BRIER_OF_GUESSING = 0.1;
+
+  /** A harmless bias of predicted numbers, in standard deviations of the true ones. */
+  private static final double BIAS_OF_NUMBERS = 0.25;
+
+  /** For amounts, the bias must also be within this share of their total. */
+  private static final double BIAS_OF_AMOUNTS = 0.2;
+
+  /** A harmless bias of a class's mean probability is half of its share, within these limits. */
+  private static final double MIN_BIAS_OF_CLASS = 0.01;
+
+  private static final double MAX_BIAS_OF_CLASS = 0.1;
+
+  /** Fewer samples of a class say nothing about its share. */
+  private static final int MIN_OF_CLASS = 5;
+
+  /**
+   * How far the mean of a model's answers is from that of the truth.
+   *
+   * @param output the number of a class, whose probabilities are meant; 0 for a number
+   * @param predicted the mean probability, or the mean number in its unit
+   * @param actual the share of the class, or the mean of the true numbers
+   * @param tolerance the difference that is harmless
+   */
+  public record Bias(int output, double predicted, double actual, double tolerance) {
+
+    /** Returns the absolute difference. */
+    public double size() {
+      return Math.abs(predicted - actual);
+    }
+  }
 
   private final Dataset inputs;
   private final int[] predicted;
@@ -135,6 +167,84 @@ public final class Predictions {
         : OptionalDouble.empty();
   }
 
+  /**
+   * Returns the biases that are clear: beyond their tolerance by more than chance explains. This is
+   * calibration in the large (Van Calster et al., 2019). People count, not their samples.
+   */
+  public List<Bias> clearBiases() {
+    int[] labelled = labelled();
+    long[] sources = inputs.sources();
+    List<Bias> found = new ArrayList<>();
+    for (int output = 0; labelled.length > 0 && output < values[0].length; output++) {
+      int c = output;
+      IntToDoubleFunction truth = i -> truth(i, c);
+      double[] truths = IntStream.of(labelled).mapToDouble(truth).toArray();
+      double actual = DoubleStream.of(truths).average().orElseThrow();
+      Bias bias = new Bias(c, meanValue(c), actual, harmlessBias(truths, actual));
+      Map<Long, Double> residuals = new HashMap<>();
+      for (int i : labelled) {
+        double residual = values[i][c] - truth(i, c) - (bias.predicted - actual);
+        residuals.merge(sources[i], residual, Double::sum);
+      }
+      double standardError =
+          Math.sqrt(residuals.values().stream().mapToDouble(x -> x * x).sum()) / labelled.length;
+      if (bias.size() > bias.tolerance + CHANCE * standardError) {
+        found.add(bias);
+      }
+    }
+    return found;
+  }
+
+  private double harmlessBias(double[] truths, double mean) {
+    if (inputs.target().isEmpty()) {
+      return mean * truths.length < MIN_OF_CLASS - 0.5
+          ? Double.POSITIVE_INFINITY
+          : Math.clamp(Math.min(mean, 1 - mean) / 2, MIN_BIAS_OF_CLASS, MAX_BIAS_OF_CLASS);
+    }
+    double variance = DoubleStream.of(truths).map(x -> (x - mean) * (x - mean)).average().orElse(0);
+    double ofNumbers = BIAS_OF_NUMBERS * Math.sqrt(variance);
+    return totalRatio().isPresent() ? Math.min(ofNumbers, BIAS_OF_AMOUNTS * mean) : ofNumbers;
+  }
+
+  /**
+   * Returns a clear bias that exceeds another model's by more than its tolerance. A site that
+   * differs from the others shows the same bias under both models, so it passes.
+   *
+   * @param other on the same data; it may lack the last classes
+   */
+  public Optional<Bias> biasBeyond(Predictions other) {
+    // Among many classes, some share is always off. A better Brier score outweighs that.
+    if (inputs.classes() > 2 && standardErrors(i -> brier(i) - other.brier(i)) < -CHANCE) {
+      return Optional.empty();
+    }
+    return clearBiases().stream()
+        .filter(bias -> bias.output < other.values[0].length)
+        .filter(
+            bias ->
+                bias.size() - Math.abs(other.meanValue(bias.output) - bias.actual) > bias.tolerance)
+        .findFirst();
+  }
+
+  /** Whether this model is at least as far from the truth as in each of another one's biases. */
+  public boolean hasAtLeast(List<Bias> biases) {
+    return biases.stream()
+        .allMatch(
+            bias ->
+                bias.output >= values[0].length
+                    || Math.abs(meanValue(bias.output) - bias.actual) >= bias.size());
+  }
+
+  private double meanValue(int output) {
+    return IntStream.of(labelled()).mapToDouble(i -> values[i][output]).average().orElse(0);
+  }
+
+  /** The true number in its unit, or whether the sample is of this class. */
+  private double truth(int sample, int output) {
+    return inputs.target().isPresent()
+        ? inputs.target().get().number(inputs.targetValue(sample))
+        : inputs.label(sample) == output ? 1 : 0;
+  }
+
   /** The mean {@link #error} of labelled samples; NaN without any. */
   public double meanError(int[] samples) {
     return Arrays.stream(samples).mapToDouble(this::error).average().orElse(Double.NaN);
@@ -187,17 +297,24 @@ public final class Predictions {
    * The worst of three paired tests counts: of the {@link #error}, of the probabilities (Brier
    * score), and, if a class is rare, of the balanced error.
    *
+   * <p>A predicted number promises the mean, but absolute errors reward the median. So they count
+   * only if the squared errors are higher, too, and the other model is not clearly more biased.
+   *
    * @param other may lack the last classes
    * @param margin an excess error that does not count: in accuracy, or in standard deviations of
    *     the target
-   * @param skillMargin an excess Brier score that does not count, as a share of what guessing the
-   *     class frequencies scores
+   * @param skillMargin an excess Brier score or squared error that does not count, as a share of
+   *     what guessing scores
    */
   public double worseThan(Predictions other, double margin, double skillMargin) {
     double allowed = margin * inputs.target().map(Target::deviation).orElse(1.0);
     double worst = standardErrors(i -> error(i) - other.error(i) - allowed);
     if (inputs.target().isPresent()) {
-      return worst;
+      IntToDoubleFunction squares = i -> Math.pow(error(i), 2) - Math.pow(other.error(i), 2);
+      double allowedSquare = skillMargin * Math.pow(inputs.target().get().deviation(), 2);
+      double ofSquares = standardErrors(i -> squares.applyAsDouble(i) - allowedSquare);
+      boolean isFair = !(standardErrors(squares) <= 0) && other.biasBeyond(this).isEmpty();
+      return isFair ? Math.max(worst, ofSquares) : ofSquares;
     }
     ClassMetrics metrics = classMetrics();
     List<Integer> sizes = metrics.samples();

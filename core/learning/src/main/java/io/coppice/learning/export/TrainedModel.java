@@ -12,6 +12,7 @@ import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.training.Blend;
 import io.coppice.learning.training.Predictor;
 import java.util.List;
 import java.util.Optional;
@@ -28,6 +29,7 @@ import java.util.Optional;
  * @param privacy sentences on how noise protects its training data; empty if it does not
  * @param offsets by how much class weights have raised each logit; empty without them. Answers and
  *     probabilities are corrected for them
+ * @param blend a partner's own models, whose answers are averaged with the network's
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TrainedModel(
@@ -40,7 +42,8 @@ public record TrainedModel(
     Mask mask,
     float[] parameters,
     String privacy,
-    List<Double> offsets) {
+    List<Double> offsets,
+    Optional<Blend> blend) {
 
   /**
    * @throws IllegalArgumentException if mask or parameters belong to another architecture
@@ -59,17 +62,56 @@ public record TrainedModel(
             && offsets.stream().allMatch(Double::isFinite),
         "The offsets of logits are %s; each class needs a number.",
         offsets);
+    blend.ifPresent(members -> members.checkFits(architecture));
+  }
+
+  /** A network without a blend. */
+  public TrainedModel(
+      String run,
+      int round,
+      int maskVersion,
+      Architecture architecture,
+      Loss loss,
+      DataSpec data,
+      Mask mask,
+      float[] parameters,
+      String privacy,
+      List<Double> offsets) {
+    this(
+        run,
+        round,
+        maskVersion,
+        architecture,
+        loss,
+        data,
+        mask,
+        parameters,
+        privacy,
+        offsets,
+        Optional.empty());
   }
 
   /** Returns this model with another network, such as a compact one. */
   public TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
     return new TrainedModel(
-        run, round, maskVersion, other, loss, data, otherMask, otherParameters, privacy, offsets);
+        run,
+        round,
+        maskVersion,
+        other,
+        loss,
+        data,
+        otherMask,
+        otherParameters,
+        privacy,
+        offsets,
+        blend);
   }
 
   /** Computes the model, for batches of so many samples. */
   public Predictor predictor(int batch) {
-    return new Predictor(architecture, loss, parameters, mask, batch).calibrated(offsets);
+    Predictor predictor =
+        new Predictor(architecture, loss, parameters, mask, batch).calibrated(offsets);
+    return blend.map(predictor::blended).orElse(predictor);
   }
 
   /**
@@ -98,6 +140,25 @@ public record TrainedModel(
             + " proof does not cover it.";
     return new TrainedModel(
         run, round, maskVersion, architecture, loss, data, mask, own, warning, offsets);
+  }
+
+  /** Returns the model in a blend with a partner's own ones. */
+  public TrainedModel blended(Blend members) {
+    String warning =
+        "This model is blended with models of one partner's rows. Noise does not protect these rows:"
+            + " the file can reveal them, and the run's proof covers only the common model in it.";
+    return new TrainedModel(
+        run,
+        round,
+        maskVersion,
+        architecture,
+        loss,
+        data,
+        mask,
+        parameters,
+        warning,
+        offsets,
+        Optional.of(members));
   }
 
   public ParameterLayout layout() {

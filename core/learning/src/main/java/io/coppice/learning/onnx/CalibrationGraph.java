@@ -92,7 +92,7 @@ public final class CalibrationGraph {
     return name;
   }
 
-  private static void rename(GraphProto.Builder graph, String output, String to) {
+  static void rename(GraphProto.Builder graph, String output, String to) {
     graph.getNodeBuilderList().stream()
         .filter(node -> node.getOutputList().indexOf(output) == 0)
         .forEach(node -> node.setOutput(0, to));

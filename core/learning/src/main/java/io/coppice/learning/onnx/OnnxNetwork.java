@@ -55,6 +55,7 @@ public final class OnnxNetwork {
   private final LayerStack stack;
   private final Ending ending;
   private final boolean binary;
+  private final boolean isBlend;
 
   /** For every tensor of the layout, where it is in the file. */
   private final List<Tensor.Origin> origins;
@@ -69,6 +70,11 @@ public final class OnnxNetwork {
    */
   public static OnnxNetwork read(Path file) {
     OnnxNetwork network = readTrained(file);
+    if (network.isBlend) {
+      throw new DataFormatException(
+          "%s is a blend with a partner's own models, not a single network; use the common.onnx beside it.",
+          file);
+    }
     if (predictsNumber(network.metadata())) {
       throw new DataFormatException(
           file + " predicts a number; networks from files must predict classes.");
@@ -153,7 +159,8 @@ public final class OnnxNetwork {
             .collect(
                 Collectors.toMap(
                     StringStringEntryProto::getKey, StringStringEntryProto::getValue, (a, b) -> a));
-    ModelProto model = PreparationGraph.remove(CalibrationGraph.remove(file));
+    isBlend = BlendGraph.isIn(file);
+    ModelProto model = PreparationGraph.remove(CalibrationGraph.remove(BlendGraph.remove(file)));
     graph = Graph.of(model);
     GraphReader.Result result = GraphReader.read(graph);
     Value output = result.output();

@@ -26,6 +26,12 @@ public final class Predictor implements AutoCloseable {
   private int samples;
   private List<Double> offsets = List.of();
 
+  /** Null unless the network is {@link #blended}. */
+  private Blend blend;
+
+  /** Null unless the blend has a network of its own. */
+  private Predictor own;
+
   /**
    * @param loss what the model was trained with, which also turns its logits into probabilities
    * @param parameters all parameters, in layout order; pruned ones are ignored
@@ -49,6 +55,19 @@ public final class Predictor implements AutoCloseable {
   /** Subtracts these {@link Loss#offsets} for probabilities and predicted classes. */
   public Predictor calibrated(List<Double> byClass) {
     offsets = byClass;
+    return this;
+  }
+
+  /** From now on, answers with a blend of which this network is the common member. */
+  public Predictor blended(Blend members) {
+    blend = members;
+    Architecture layers = Blend.architecture(architecture);
+    Mask mask = Mask.full(layers.layout());
+    own =
+        members
+            .network()
+            .map(weights -> new Predictor(layers, loss, weights, mask, batch()))
+            .orElse(null);
     return this;
   }
 
@@ -94,6 +113,44 @@ public final class Predictor implements AutoCloseable {
   /** Computes the logits of the images that were read. */
   public void compute() {
     network.infer(images, logits);
+    if (blend != null) {
+      blend();
+    }
+  }
+
+  /** Leaves the offsets in the logits, as a network does. */
+  private void blend() {
+    float[] ofOwn = own == null ? new float[logits.length] : own.logits;
+    if (own != null) {
+      own.network.infer(images, ofOwn);
+    }
+    int inputs = architecture.stack().input().size();
+    for (int sample = 0; sample < samples; sample++) {
+      float[] blended =
+          blend.of(
+              Arrays.copyOfRange(images, sample * inputs, (sample + 1) * inputs),
+              Arrays.copyOfRange(ofOwn, at(sample), at(sample) + classes()),
+              corrected(sample));
+      for (int c = 0; c < blended.length; c++) {
+        logits[at(sample) + c] = blended[c] + (offsets.isEmpty() ? 0 : offsets.get(c).floatValue());
+      }
+    }
+  }
+
+  /**
+   * Computes all samples of a data set.
+   *
+   * @return {@code [samples, classes]}: logits without the offsets, or scaled numbers
+   */
+  public float[] outputs(Dataset data) {
+    float[] outputs = new float[data.size() * classes()];
+    for (int from = 0; from < data.size(); from += batch()) {
+      read(data, from, Math.min(batch(), data.size() - from));
+      compute();
+      System.arraycopy(logits, 0, outputs, from * classes(), samples * classes());
+    }
+    LabelledBatch.subtract(offsets, outputs);
+    return outputs;
   }
 
   /**
@@ -137,5 +194,8 @@ public final class Predictor implements AutoCloseable {
   @Override
   public void close() {
     network.close();
+    if (own != null) {
+      own.close();
+    }
   }
 }

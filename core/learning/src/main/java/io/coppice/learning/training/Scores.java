@@ -54,21 +54,10 @@ public final class Scores {
    * @param model all parameters, in layout order
    */
   public float[] outputs(float[] model, Mask mask) {
-    int classes = network.classes();
-    float[] outputs = new float[samples.size() * classes];
     int batch = Evaluator.batchSize(network.stack());
     try (Predictor predictor = new Predictor(network, loss, model, mask, batch)) {
-      for (int from = 0; from < samples.size(); from += batch) {
-        int count = Math.min(batch, samples.size() - from);
-        predictor.read(samples, from, count);
-        predictor.compute();
-        for (int i = 0; i < count * classes; i++) {
-          outputs[from * classes + i] = predictor.logit(i / classes, i % classes);
-        }
-      }
+      return predictor.calibrated(offsets).outputs(samples);
     }
-    LabelledBatch.subtract(offsets, outputs);
-    return outputs;
   }
 
   /** The score of {@link #outputs}; NaN if the samples do not define it. */
@@ -85,15 +74,20 @@ public final class Scores {
     if (chosen.length == 0) {
       return Double.NaN;
     }
-    MetricsCollector collector = MetricsCollector.of(samples, chosen.length, network.classes());
-    for (int sample : chosen) {
-      collector.add(outputs, sample * network.classes(), samples.targetValue(sample));
-    }
-    return switch (collector.metrics()) {
+    return switch (metrics(outputs, chosen)) {
       case NumberMetrics numbers -> numbers.r2().orElse(Double.NaN);
       case ClassMetrics classes ->
           network.classes() == 2 ? classes.auc().orElse(Double.NaN) : classes.accuracy();
     };
+  }
+
+  /** Returns all metrics of {@link #outputs} on the chosen samples, of which there must be some. */
+  public Metrics metrics(float[] outputs, int[] chosen) {
+    MetricsCollector collector = MetricsCollector.of(samples, chosen.length, network.classes());
+    for (int sample : chosen) {
+      collector.add(outputs, sample * network.classes(), samples.targetValue(sample));
+    }
+    return collector.metrics();
   }
 
   /**

@@ -1,0 +1,79 @@
+package io.coppice.learning.blend;
+
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * Finds hidden groups of rows, such as the readings of one machine. Random held-out rows then have
+ * near copies among the training rows, so they favour a model that learns rows by heart.
+ */
+public final class Neighbours {
+
+  /** The correlation of a column with itself, one row later, from which neighbours are alike. */
+  private static final double ALIKE = 0.25;
+
+  /** A column with fewer distinct values is no measurement. */
+  private static final int MIN_VALUES = 20;
+
+  private static final int MAX_ROWS = 5000;
+
+  private Neighbours() {}
+
+  /**
+   * Whether most measurements change slowly from row to row, although no column names people or
+   * times.
+   *
+   * @param rows single rows as inputs of a network, in the order of their file
+   * @param columns how their cells became those inputs
+   */
+  public static boolean areAlike(Dataset rows, List<Feature> columns) {
+    int size = Math.min(rows.size(), MAX_ROWS);
+    if (rows.grouping().timeline().isPresent()
+        || 2 * IntStream.range(0, size).filter(rows::isNamed).count() > size) {
+      return false;
+    }
+    double[][] values = new double[columns.size()][size];
+    int[] widths = columns.stream().mapToInt(Feature::inputs).toArray();
+    float[] inputs = new float[rows.sampleSize()];
+    for (int i = 0; i < size; i++) {
+      rows.copySample(i, inputs, 0);
+      for (int c = 0, input = 0; c < widths.length; c++) {
+        for (int end = input + widths[c]; input < end; input++) {
+          values[c][i] += inputs[input]; // rises with a number, and is constant for a category
+        }
+      }
+    }
+    int[] labels =
+        IntStream.range(0, size).map(i -> rows.target().isPresent() ? 0 : rows.label(i)).toArray();
+    List<double[]> measured =
+        Arrays.stream(values)
+            .filter(v -> Arrays.stream(v).distinct().count() > MIN_VALUES)
+            .toList();
+    long slow = measured.stream().filter(column -> changesSlowly(column, labels)).count();
+    return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
+  }
+
+  /** Von Neumann's ratio within the classes, because a file may be sorted by its label. */
+  private static boolean changesSlowly(double[] values, int[] labels) {
+    int classes = Arrays.stream(labels).max().orElse(0) + 1;
+    double[] sums = new double[classes];
+    int[] counts = new int[classes];
+    for (int i = 0; i < values.length; i++) {
+      sums[labels[i]] += values[i];
+      counts[labels[i]]++;
+    }
+    double steps = 0;
+    double squares = 0;
+    double previous = 0;
+    for (int i = 0; i < values.length; i++) {
+      double residual = values[i] - sums[labels[i]] / counts[labels[i]];
+      steps += Math.pow(residual - previous, 2);
+      squares += residual * residual;
+      previous = residual;
+    }
+    return steps < 2 * (1 - ALIKE) * squares;
+  }
+}
