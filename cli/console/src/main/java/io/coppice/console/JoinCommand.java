@@ -94,10 +94,11 @@ final class JoinCommand extends Subcommand {
           "If the others continue without you, comparing the sums can reveal averages of your data.");
       return;
     }
-    PartnerNode.Builder partner = configure(PartnerNode.builder(file, home.directory()));
+    TerminalApprover approver = new TerminalApprover(in, out);
+    PartnerNode.Builder partner =
+        configure(PartnerNode.builder(file, home.directory())).approver(approver);
     if (shared != null) {
-      new ModelStore(home)
-          .shareIn(Optional.of(shared).filter(path -> !path.equals(Path.of("none"))));
+      share(new ModelStore(home), approver);
     }
     if (home.isInUse()) {
       answerForService(home, partner);
@@ -119,6 +120,15 @@ final class JoinCommand extends Subcommand {
     }
   }
 
+  private void share(ModelStore store, TerminalApprover approver) {
+    if (shared.equals(Path.of("none"))) {
+      store.shareIn(Optional.empty(), false);
+    } else if (!store.isSharedIn(shared)) {
+      UserError.checkWritable("--share", shared.resolve("model.onnx"));
+      store.shareIn(Optional.of(shared), approver.sharesAdapted(shared));
+    }
+  }
+
   private PartnerNode.Builder configure(PartnerNode.Builder partner) {
     Optional.ofNullable(dataPath).ifPresent(partner::data);
     Optional.ofNullable(proxy).ifPresent(partner::proxy);
@@ -127,7 +137,7 @@ final class JoinCommand extends Subcommand {
     if (maxEpsilon != null) {
       UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
     }
-    return partner.approver(new TerminalApprover(in, out)).listener(this::print);
+    return partner.listener(this::print);
   }
 
   private void print(PartnerEvent event) {

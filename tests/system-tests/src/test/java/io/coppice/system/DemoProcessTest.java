@@ -136,7 +136,7 @@ class DemoProcessTest {
             .filter(site -> site.get("name").asText().equals("../odd"))
             .findFirst()
             .orElseThrow();
-    assertThat(odd.get("together").asDouble()).isNegative();
+    assertThat(odd.get("common").asDouble()).isNegative();
     assertThat(odd.get("kept").asDouble()).isGreaterThan(0.9);
     assertThat(Path.of(odd.get("model").asText()))
         .isRegularFile()

@@ -10,6 +10,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -47,6 +48,19 @@ public final class TerminalApprover implements Approver {
       return line(prompt + " [Y/n]").map(line -> !line.matches("no?"));
     }
     return line(prompt + " [y/N]").map(line -> line.startsWith("y"));
+  }
+
+  /** Asks whether a directory may get the owner's personalised models. No answer counts as no. */
+  public boolean sharesAdapted(Path directory) {
+    out.printf(
+        """
+
+        The model that you keep is usually personalised with your data. It answers better than the common
+        model, but noise does not protect your data in it, so its readers can learn about single rows.
+        After a no, %s gets the common model. To be asked again, give '--share none' once.
+        """,
+        directory);
+    return line("Share your personalised models there? [y/N]").orElse("").startsWith("y");
   }
 
   private String explainNoise() {

@@ -19,8 +19,10 @@ import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -29,7 +31,10 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
-/** What each site of a demo gains: its score alone, together, and with the adapted model. */
+/**
+ * What each site of a demo gains: its score alone, with the common model, and with the one that it
+ * keeps.
+ */
 final class SiteTable {
 
   private final TextTable table =
@@ -39,13 +44,13 @@ final class SiteTable {
           "samples",
           "tested",
           "alone",
-          "together",
-          "adapted",
+          "common",
           "keeps",
           "kept",
           "against alone (95 % interval)");
   private final ArrayNode json = JsonNodeFactory.instance.arrayNode();
   private final Set<String> remarks = new LinkedHashSet<>();
+  private final List<String> withoutGain = new ArrayList<>();
   private final Path directory;
   private String metric;
 
@@ -116,35 +121,26 @@ final class SiteTable {
         Figures.count(samples),
         Figures.count(found.tested()) + (found.isUnseen() ? "" : "*"),
         Personalisation.text(found.alone()),
-        Personalisation.text(found.together()),
-        Personalisation.text(found.adapted()),
+        Personalisation.text(found.common()),
         found.keeps(),
         Personalisation.text(found.kept()),
         Personalisation.text(found.gain()));
     remarks.add(
-        found.needsEvidence()
-            ? Personalisation.NEEDS_EVIDENCE
-            : "'kept' scores each half of the test data with the model that the other half chooses.");
+        found
+            .skipped()
+            .map(why -> why.text)
+            .orElse(
+                "'kept' scores each half of the test data with the model that the other half chooses."));
+    if (found.addsNothing()) {
+      withoutGain.add(site);
+    }
     if (!found.isUnseen()) {
       remarks.add(
-          "* This site has no test data, so the common model was trained on the tested rows.");
+          "* This site has no test data, so its scores are too high: the common model was trained on the tested rows.");
     }
-    json.addObject()
-        .put("name", site)
-        .put("samples", samples)
-        .put("testSamples", found.isUnseen() ? found.tested() : 0)
-        .put("metric", metric)
-        .put("alone", number(found.alone()))
-        .put("together", number(found.together()))
-        .put("adapted", number(found.adapted()))
-        .put("keeps", found.keeps())
-        .put("kept", number(found.kept()))
+    found
+        .writeScores(json.addObject().put("name", site).put("samples", samples))
         .put("model", file.toString());
-  }
-
-  /** JSON has no NaN. */
-  private static Double number(double score) {
-    return Double.isFinite(score) ? score : null;
   }
 
   ArrayNode json() {
@@ -155,7 +151,14 @@ final class SiteTable {
     if (!json.isEmpty()) {
       out.printf("%s of each site on its own test data:%n", metric);
       table.print(out);
-      out.printf("The models that the sites keep are in %s.%n", directory);
+      if (!withoutGain.isEmpty()) {
+        out.println(
+            PlainText.line(
+                "Joining added nothing measurable for " + Figures.list(withoutGain, 10) + "."));
+      }
+      out.printf(
+          "The models that the sites keep are in %s. Personalised ones can reveal a site's rows.%n",
+          directory);
     }
     remarks.forEach(out::println);
   }

@@ -68,17 +68,18 @@ final class CardPage {
       testsOnSeenData = results(card, "On your data", own, worse.formatted("any of them"));
     }
     return PAGE.execute(
-        Map.of(
-            "own", card.has("own"),
-            "run", card.path("run").asText(),
-            "warnings", warnings,
-            "summary", summary,
-            "facts", facts(card),
-            "tests", tests,
-            "validation", card.path("validation").asText(),
-            "testsOnSeenData", testsOnSeenData,
-            "savings", savings(card.path("pruning")),
-            "origin", origin(card)));
+        Map.ofEntries(
+            Map.entry("own", card.has("own") || card.has("joining")),
+            Map.entry("run", card.path("run").asText()),
+            Map.entry("warnings", warnings),
+            Map.entry("summary", summary),
+            Map.entry("facts", facts(card)),
+            Map.entry("joining", map(card.at("/joining/report"), JsonNode::asText)),
+            Map.entry("tests", tests),
+            Map.entry("validation", card.path("validation").asText()),
+            Map.entry("testsOnSeenData", testsOnSeenData),
+            Map.entry("savings", savings(card.path("pruning"))),
+            Map.entry("origin", origin(card))));
   }
 
   private static String caveat(JsonNode card) {

@@ -253,13 +253,9 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
    * the common model.
    */
   public ModelCard adapted(TrainedModel own) {
-    return new ModelCard(
-        own,
-        json.deepCopy()
-            .put("adapted", true)
-            .put("differentialPrivacy", false)
-            .put("privacy", own.privacy()),
-        known);
+    ObjectNode changed = json.deepCopy().put("adapted", true).put("differentialPrivacy", false);
+    changed.put("privacy", own.privacy()).remove("secondsPerAnswer");
+    return new ModelCard(own, changed, known);
   }
 
   /** Returns a copy with other known photos, or without any. */

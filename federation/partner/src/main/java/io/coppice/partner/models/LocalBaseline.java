@@ -1,5 +1,6 @@
 package io.coppice.partner.models;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
@@ -8,13 +9,8 @@ import io.coppice.consent.DifferencingGuard;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.Dataset;
-import io.coppice.data.RareValueSuppression;
-import io.coppice.data.source.Datasets;
-import io.coppice.engine.model.Mask;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.solve.LinearDiscriminant;
-import io.coppice.learning.training.SoloTrainer;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -144,8 +140,11 @@ public final class LocalBaseline {
               new Predictions(model, fresh).score(),
               Figures.count(count, "new sample"),
               new Predictions(model, guard.used(data, true)).score()));
+      Dataset earlier = guard.used(data, true);
+      float[] initial = Personalisation.initial(log, run);
       TrainedModel alone =
-          model.with(run.architecture(), Mask.full(run.layout()), alone(run, others));
+          Personalisation.of(run, model, initial, earlier, Optional.of(fresh), this::awaitIdle)
+              .aloneModel();
       say.accept(
           Diagnostic.info(
               "A model trained only on your earlier data has "
@@ -193,69 +192,33 @@ public final class LocalBaseline {
     Dataset train = data.newest();
     Optional<Dataset> test = data.test(run, say);
     new ModelChoice(new ModelStore(home), series, test.orElse(train), test.isPresent(), once)
-        .offer(common, () -> adapt(run, common.model(), initial, train, test));
+        .offer(common, () -> adapt(run, common, initial, train, test));
   }
 
-  /** Empty if the common model is better. */
+  /**
+   * Returns the adapted model if it is to be kept, and adds the comparison to the card. A failure
+   * leaves the partner with the common model.
+   */
   private Optional<TrainedModel> adapt(
-      RunDefinition run,
-      TrainedModel common,
-      float[] initial,
-      Dataset train,
-      Optional<Dataset> test) {
+      RunDefinition run, ModelCard common, float[] initial, Dataset train, Optional<Dataset> test) {
     Personalisation found;
     try {
-      found = Personalisation.of(run, common, initial, train, test, this::awaitIdle);
-    } catch (IllegalArgumentException e) {
-      say.accept(Diagnostic.info("Skipped personalisation of " + run.id() + ": " + e.getMessage()));
+      found = Personalisation.of(run, common.model(), initial, train, test, this::awaitIdle);
+    } catch (CancellationException e) {
+      throw e;
+    } catch (RuntimeException | OutOfMemoryError e) {
+      say.accept(
+          Diagnostic.info(
+              "Skipped personalisation of %s: %s",
+              run.id(), e instanceof IllegalArgumentException ? e.getMessage() : e.toString()));
       return Optional.empty();
     }
-    say.accept(
-        Diagnostic.info(
-            "%s, %s on %s: alone %s, together %s%s.",
-            run.id(),
-            found.metric(),
-            Figures.count(found.tested(), found.isUnseen() ? "test sample" : "training sample"),
-            Personalisation.text(found.alone()),
-            Personalisation.text(found.together()),
-            found.needsEvidence() ? "" : ", adapted " + Personalisation.text(found.adapted())));
-    if (!found.isUnseen()) {
-      say.accept(
-          Diagnostic.info(
-              "The common model was trained on these samples, so its score is too high."
-                  + (found.needsEvidence()
-                      ? ""
-                      : " For a fair one, put a test.csv beside train.csv.")));
-    }
-    say.accept(
-        Diagnostic.info(
-            "Against alone: %s. %s",
-            Personalisation.text(found.gain()),
-            found.needsEvidence()
-                ? Personalisation.NEEDS_EVIDENCE
-                : "Adapted against together: "
-                    + Personalisation.text(found.adaptationGain())
-                    + "."));
-    if (!found.keepsAdapted()
-        && found.adaptationGain().filter(gain -> gain.low() > 0).isPresent()) {
-      say.accept(
-          Diagnostic.info(
-              "You keep the common model, because that gain may not hold for other people or machines."
-                  + " Test data of at least ten of them could show it."));
-    }
+    List<String> report = found.report();
+    say.accept(Diagnostic.info("%s, %s", run.id(), report.getFirst()));
+    report.stream().skip(1).forEach(line -> say.accept(Diagnostic.info("%s", line)));
+    ObjectNode json = found.writeScores(common.json().putObject("joining"));
+    report.forEach(json.putArray("report")::add);
     return Optional.of(found.model()).filter(_ -> found.keepsAdapted());
-  }
-
-  private float[] alone(RunDefinition run, Dataset train) {
-    if (run.algorithm().solvesHead()) {
-      return new LinearDiscriminant(run.architecture().stack())
-          .solve(train, Personalisation.initial(log, run));
-    }
-    Dataset usable = RareValueSuppression.clipOutliers(train);
-    Datasets.Parts parts = Datasets.holdOut(usable);
-    SoloTrainer trainer = run.soloTrainer(Personalisation.initial(log, run), this::awaitIdle);
-    Dataset judged = parts.test().size() > 0 ? parts.test() : usable;
-    return trainer.finish(trainer.search(parts.train(), judged, run.soloLearningRate()), usable);
   }
 
   private void awaitIdle() {

@@ -8,6 +8,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Notation;
 import io.coppice.data.Target;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
@@ -46,8 +47,8 @@ record ModelChoice(
   /**
    * Stores the common model at once, and the adapted one when it is ready.
    *
-   * @param adaptation gives the adapted model if that is better; it is not asked with doubtful
-   *     labels
+   * @param adaptation gives the adapted model if that is better, and may add its comparison to the
+   *     common card as {@code joining}; it is not asked with doubtful labels
    */
   void offer(ModelCard common, Supplier<Optional<TrainedModel>> adaptation) throws IOException {
     Optional<String> best = store.bestOf(series).filter(this::isReadable);
@@ -72,9 +73,12 @@ record ModelChoice(
           old.filter(card -> isWorseBranch(common, card))
               .map(_ -> "is clearly worse on the operator's test data");
     }
+    if (objection.isEmpty() && canCompare) {
+      objection = judgeBias(common.model(), best);
+    }
     Optional<String> loss =
         objection.isEmpty() && canCompare
-            ? best.flatMap(name -> loss(common, name))
+            ? best.flatMap(name -> loss(common, name, isUnseen))
             : Optional.empty();
     String name = store.add(series, common);
     // Training data cannot show whether it beats an adapted model, so that one serves meanwhile.
@@ -91,17 +95,33 @@ record ModelChoice(
     common.rareClasses().forEach(say);
     Optional<String> settled = store.bestOf(series);
     ModelCard adapted = canCompare ? adaptation.get().map(common::adapted).orElse(null) : null;
+    if (adapted == null && common.json().has("joining")) {
+      common.writeBeside(store.file(name));
+      store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
+    }
     objection =
         objection.or(
             () ->
                 unless(
                     store.bestOf(series).equals(settled), "was not ready when you chose a model"));
     if (adapted != null) {
-      test(adapted);
+      boolean isBlend = adapted.model().blend().isPresent();
+      if (isBlend && !isUnseen) {
+        adapted.json().remove("own"); // its trees know the training rows by heart
+      } else {
+        test(adapted);
+      }
+      // A blend can hide a bad common model, which the owner would still share or export.
+      Optional<String> worse =
+          isUnseen
+              ? best.filter(_ -> isBlend)
+                  .flatMap(earlier -> loss(common, earlier, false))
+                  .or(() -> best.flatMap(earlier -> loss(adapted, earlier, true)))
+              : loss;
       settle(
           store.addAdapted(name, adapted, common),
-          "adapted",
-          objection.or(() -> isUnseen ? best.flatMap(earlier -> loss(adapted, earlier)) : loss));
+          isBlend ? "blended" : "adapted",
+          objection.or(() -> worse));
     } else if (waits) {
       settle(name, "common", objection.or(() -> loss));
     }
@@ -193,9 +213,7 @@ record ModelChoice(
         || offered.model().loss() != old.model().loss()) {
       return Optional.of("has another preprocessing or loss function");
     }
-    // Plain DP-SGD has no offsets. Only a comparison shows whether the model has outgrown them.
-    boolean mayDropOffsets = canCompare && offered.json().path("differentialPrivacy").asBoolean();
-    if (!keepsClassWeights(old.model(), offered.model(), mayDropOffsets)) {
+    if (!keepsClassWeights(old.model(), offered.model())) {
       return Optional.of("has other class weights, which shift its probabilities");
     }
     return canCompare || offered.isTested() || !old.isTested()
@@ -204,11 +222,10 @@ record ModelChoice(
   }
 
   /** A new class changes all offsets, so then the shares are compared. It gets the smallest. */
-  private static boolean keepsClassWeights(
-      TrainedModel old, TrainedModel offered, boolean mayDropOffsets) {
+  private static boolean keepsClassWeights(TrainedModel old, TrainedModel offered) {
     List<Double> shares = new ArrayList<>(old.data().shares());
     int added = offered.data().outputs() - old.data().outputs();
-    boolean mayDiffer = offered.offsets().isEmpty() ? mayDropOffsets : added > 0;
+    boolean mayDiffer = !offered.offsets().isEmpty() && added > 0;
     if (!mayDiffer || shares.isEmpty() || old.offsets().isEmpty()) {
       return offered.offsets().equals(old.offsets());
     }
@@ -233,13 +250,59 @@ record ModelChoice(
         < other.json().at(figure + "/low").asDouble(Double.NaN);
   }
 
-  private Optional<String> loss(ModelCard offered, String best) {
+  /**
+   * Objects to a model whose totals or probabilities are clearly further from the truth than those
+   * of an earlier one. If there is no such model, a clear bias on a table only gets a warning.
+   */
+  private Optional<String> judgeBias(TrainedModel offered, Optional<String> best) {
+    Predictions answers = new Predictions(offered, own);
+    List<Predictions.Bias> biases = answers.clearBiases();
+    if (biases.isEmpty()) {
+      return Optional.empty();
+    }
+    for (String name : best.map(this::rivals).orElse(List.of())) {
+      Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), own);
+      Optional<Predictions.Bias> beyond = answers.biasBeyond(earlier);
+      if (beyond.isPresent()) {
+        return Optional.of(
+            "is clearly more biased on your data than %s: %s"
+                .formatted(name, text(offered, beyond.get())));
+      }
+      if (best.get().equals(name) && earlier.hasAtLeast(biases)) {
+        break; // the owner has accepted this much
+      }
+    }
+    if (!offered.data().columns().isEmpty()) {
+      say.accept(
+          Diagnostic.warning(
+              "biased-model",
+              "The common model of %s is biased on your data: %s. Your site may differ from the others; if not, tell the operator.",
+              offered.run(),
+              text(offered, biases.getFirst())));
+    }
+    return Optional.empty();
+  }
+
+  private static String text(TrainedModel model, Predictions.Bias bias) {
+    return "%s is %s, where the truth is %s"
+        .formatted(
+            model.data().target().isPresent()
+                ? "its mean prediction"
+                : "its mean probability of " + model.data().classes().get(bias.output()),
+            Notation.plain(bias.predicted(), 3),
+            Notation.plain(bias.actual(), 3));
+  }
+
+  /**
+   * @param againstKept whether the rivals are the models that were kept, or their common ones. An
+   *     adapted model knows the training data by heart, so only test data can judge it
+   */
+  private Optional<String> loss(ModelCard offered, String best, boolean againstKept) {
     Predictions answers = new Predictions(offered.model(), own);
     double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
     for (String name : rivals(best)) {
-      // An adapted model knows the training data by heart, and would never lose on them.
       Predictions earlier =
-          new Predictions(OnnxFile.read(isUnseen ? store.file(name) : store.common(name)), own);
+          new Predictions(OnnxFile.read(againstKept ? store.file(name) : store.common(name)), own);
       if (name.equals(best) && answers.worseThan(earlier, 0, 0) <= 0) {
         break;
       }

@@ -33,6 +33,9 @@ public record ModelStore(PartnerHome home) {
   static final String ADAPTED = ".adapted";
   private static final String SHARED = "share-path";
 
+  /** A second line of that file, if the owner has agreed to share adapted models. */
+  private static final String WITH_ADAPTED = "with adapted models";
+
   /** Has the series of a model, and in a second line the model that was current when it came. */
   private static final String ORIGIN = "origin.txt";
 
@@ -255,32 +258,45 @@ public record ModelStore(PartnerHome home) {
    * enter that directory can read them.
    *
    * @param directory empty ends the copying
+   * @param withAdapted whether the owner agrees to share adapted models, which can reveal its data.
+   *     Otherwise the copy is always the common model
    * @throws UserError if it is missing or cannot be written
    */
-  public void shareIn(Optional<Path> directory) {
+  public void shareIn(Optional<Path> directory, boolean withAdapted) {
     directory.ifPresent(path -> UserError.checkWritable("--share", path.resolve(MODEL)));
     home.subdirectory(""); // the first start has not created it yet
     home.write(
         SHARED,
         "Where the current model is copied to.",
-        directory.map(Path::toAbsolutePath).stream());
+        directory.stream()
+            .map(path -> path.toAbsolutePath().toString())
+            .flatMap(path -> withAdapted ? Stream.of(path, WITH_ADAPTED) : Stream.of(path)));
     Failures.throwIf(updateSharedCopy(), why -> UserError.failed("%s", why));
+  }
+
+  private boolean sharesAdapted() {
+    return home.lines(SHARED).contains(WITH_ADAPTED);
+  }
+
+  /** Whether the copy already goes to this directory, so that its owner has answered for it. */
+  public boolean isSharedIn(Path directory) {
+    return home.lines(SHARED).contains(directory.toAbsolutePath().toString());
   }
 
   /** Returns what went wrong, in one sentence. */
   Optional<String> updateSharedCopy() {
     Optional<Path> directory = home.lines(SHARED).stream().findFirst().map(Path::of);
-    Optional<Path> model = target(home.file("current")).map(this::file);
+    Optional<Path> model =
+        target(home.file("current")).map(sharesAdapted() ? this::file : this::common);
     if (directory.isEmpty() || model.isEmpty()) {
       return Optional.empty();
     }
     try {
-      for (String name : List.of(MODEL, MODEL + ".card.json", MODEL + ".card.html")) {
+      for (String ending : List.of("", ".card.json", ".card.html")) {
         WholeFile.write(
-            directory.get().resolve(name),
+            directory.get().resolve(MODEL + ending),
             part -> {
-              Files.copy(
-                  model.get().resolveSibling(name), part, StandardCopyOption.REPLACE_EXISTING);
+              Files.copy(Path.of(model.get() + ending), part, StandardCopyOption.REPLACE_EXISTING);
               Files.setPosixFilePermissions(part, PosixFilePermissions.fromString("rw-r--r--"));
             });
       }

@@ -3,6 +3,7 @@ package io.coppice.partner.models;
 import static io.coppice.common.Preconditions.format;
 import static java.util.stream.Collectors.toSet;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
@@ -13,10 +14,15 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.source.Datasets;
 import io.coppice.engine.model.Mask;
+import io.coppice.learning.blend.Blender;
+import io.coppice.learning.blend.Neighbours;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.LinearDiscriminant;
+import io.coppice.learning.training.Blend;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.Scores;
 import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
@@ -27,27 +33,36 @@ import io.coppice.run.model.InitialModel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.function.BiPredicate;
+import java.util.function.DoubleFunction;
+import java.util.function.Function;
 import java.util.function.IntPredicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
 /**
- * The best model for one partner: the common one, or that model adapted to the partner's data.
- * Nothing of it reaches the log. Scores are NaN where the samples define none.
+ * The best model for one partner: the common one, or one that is adapted to the partner's data. On
+ * tables, that is a blend with the partner's own models. On other data, it is the common model
+ * after fine-tuning. Nothing of it reaches the log. Scores are NaN where the samples define none.
  *
  * @param metric the name of the scores
  * @param tested number of samples that the scores are from
- * @param isUnseen whether these are test data. Otherwise the common model may have trained on them
- * @param alone score of the run's network, trained on the partner's data only
+ * @param isUnseen whether these are test data. Otherwise the common model may have trained on them,
+ *     and they have chosen the settings of the other models
+ * @param alone score of the best model that the partner can train without the common one
+ * @param common score of the common model
  * @param adapted score of the adapted model; NaN if there is none
  * @param kept score of the choice between the two. Each half of the samples is answered by the
  *     model that the other half chooses, so the choice does not flatter it
  * @param gain of that choice over the partner alone; empty if the samples are too few
  * @param adaptationGain of the adapted model over the common one; likewise
- * @param needsEvidence whether nothing was adapted, because no samples stand for new cases
+ * @param skipped why there is no adapted model
+ * @param aloneModel the best model that the partner can train alone
  * @param model the one to keep, chosen on all samples
  */
 public record Personalisation(
@@ -55,20 +70,43 @@ public record Personalisation(
     int tested,
     boolean isUnseen,
     double alone,
-    double together,
+    double common,
     double adapted,
     double kept,
     Optional<Interval> gain,
     Optional<Interval> adaptationGain,
-    boolean needsEvidence,
+    Optional<Skipped> skipped,
     boolean keepsAdapted,
+    TrainedModel aloneModel,
     TrainedModel model) {
 
-  /** Why no model was adapted, and what to do about it. */
-  public static final String NEEDS_EVIDENCE =
-      "Personalisation was skipped, because random rows cannot show whether it helps with new"
-          + " cases. To try it, put a test.csv with other people or later rows beside train.csv,"
-          + " or add a column with times or with the ids of people.";
+  /** With fewer training rows, the held-out fifth is too small to weigh the members of a blend. */
+  static final int MIN_BLENDED_ROWS = 100;
+
+  /** Of larger tables, a blend learns from a random sample. */
+  static final int MAX_BLENDED_ROWS = 20_000;
+
+  /** Why no model was adapted. */
+  public enum Skipped {
+    NO_NEW_CASES(
+        "Personalisation was skipped, because random samples cannot show whether it helps with new"
+            + " cases. To try it, provide test data of other people or of a later time."),
+    FEW_ROWS(
+        "The common model was not blended with your own models, because that needs "
+            + MIN_BLENDED_ROWS
+            + " rows."),
+    ALIKE_NEIGHBOURS(
+        "The common model was not blended with your own models, because neighbouring rows are"
+            + " alike, so random rows would flatter them. Add a column with times, or with the ids"
+            + " of the people or machines.");
+
+    /** The reason and the remedy, for people. */
+    public final String text;
+
+    Skipped(String text) {
+      this.text = text;
+    }
+  }
 
   /** Fewer other people cannot show what happens with the next one. */
   private static final int MIN_PEOPLE = 10;
@@ -82,18 +120,22 @@ public record Personalisation(
   private static final double NEGLIGIBLE = 0.01;
 
   /**
-   * Parameters after adapting.
+   * A model that has trained on the partner's data.
    *
-   * @param scored these parameters, or those from before the tested samples were trained on
-   * @param wins whether a gain over the common model, and their score, are reason to keep them
+   * @param scored the same, or the one from before it trained on the tested samples
    */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Adapted(
-      float[] parameters, float[] scored, BiPredicate<Optional<Interval>, Double> wins) {}
+  private record Own(TrainedModel model, TrainedModel scored) {
+
+    Own(TrainedModel model) {
+      this(model, model);
+    }
+  }
+
+  /** The samples to score on, as inputs of the network. */
+  private record Tested(Dataset samples, boolean isUnseen) {}
 
   /**
-   * Adapts a run's model. The common model stays unless the adapted one clearly wins on samples
-   * that stand for new cases: test data, later rows, or other people.
+   * Adapts a run's model, and compares it with what the partner can do alone.
    *
    * @param initial the parameters that a partner alone would start from
    * @param own training data, as they were read
@@ -108,35 +150,91 @@ public record Personalisation(
       Dataset own,
       Optional<Dataset> test,
       Runnable pause) {
-    Dataset all = RareValueSuppression.clipOutliers(run.preprocess(own));
+    return Blender.canBlend(common)
+        ? blend(common, own, test, pause)
+        : fineTune(run, common, initial, own, test, pause);
+  }
+
+  /** The blend is kept, unless test data clearly favour the common model. */
+  private static Personalisation blend(
+      TrainedModel common, Dataset own, Optional<Dataset> test, Runnable pause) {
+    UnaryOperator<Dataset> preprocess =
+        data -> data.preprocess(common.data(), common.architecture().stack().input());
+    Dataset rows = preprocess.apply(own);
+    Dataset all = RareValueSuppression.clipOutliers(sample(rows));
+    Datasets.Parts parts = holdOut(all);
+    Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all);
+    Blender.Blends scored = test.isPresent() ? found.onAll() : found.trial();
+    Tested tested = new Tested(test.map(preprocess).orElse(parts.test()), test.isPresent());
+    Own alone = new Own(common.blended(found.onAll().alone()), common.blended(scored.alone()));
+    if (rows.size() < MIN_BLENDED_ROWS) {
+      return keep(common, alone, Skipped.FEW_ROWS, tested);
+    }
+    if (Neighbours.areAlike(rows, common.data().columns())) {
+      return keep(common, alone, Skipped.ALIKE_NEIGHBOURS, tested);
+    }
+    Own blended =
+        new Own(common.blended(found.onAll().together()), common.blended(scored.together()));
+    BiPredicate<Optional<Interval>, Double> wins =
+        (gain, _) ->
+            scored.together().weights().common() < 1
+                && (test.isEmpty() || gain.filter(range -> range.high() < 0).isEmpty());
+    return compare(common, alone, blended, wins, tested);
+  }
+
+  private static Dataset sample(Dataset rows) {
+    if (rows.size() <= MAX_BLENDED_ROWS) {
+      return rows;
+    }
+    IntStream drawn = new Random(0).ints(0, rows.size()).distinct().limit(MAX_BLENDED_ROWS);
+    return rows.subset(drawn.sorted().toArray());
+  }
+
+  private static Datasets.Parts holdOut(Dataset all) {
     Datasets.Parts parts = Datasets.holdOut(all);
     if (parts.test().size() == 0) {
       throw new DataFormatException("There are too few samples to set some aside for validation.");
     }
+    return parts;
+  }
+
+  /**
+   * The common model stays unless the fine-tuned one clearly wins on samples that stand for new
+   * cases: test data, later samples, or other people.
+   */
+  private static Personalisation fineTune(
+      RunDefinition run,
+      TrainedModel common,
+      float[] initial,
+      Dataset own,
+      Optional<Dataset> test,
+      Runnable pause) {
+    Dataset all = RareValueSuppression.clipOutliers(run.preprocess(own));
+    Datasets.Parts parts = holdOut(all);
     Dataset tested = test.map(run::preprocess).orElse(parts.test());
+    Tested judge = new Tested(tested, test.isPresent());
+    Function<float[], TrainedModel> dense =
+        parameters -> common.with(common.architecture(), Mask.full(common.layout()), parameters);
     Dataset train = test.isPresent() ? all : parts.train();
     if (run.algorithm().solvesHead()) {
       // Gradient steps would ruin a solved head. The shares of the classes need no evidence.
       LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
       Optional<float[]> shifted = head.withSharesOf(train, common.parameters());
-      float[] adapted = shifted.orElse(common.parameters());
+      Own adapted = new Own(common.adapted(shifted.orElse(common.parameters())));
       BiPredicate<Optional<Interval>, Double> wins =
           (gain, _) -> shifted.isPresent() && gain.filter(found -> found.high() < 0).isEmpty();
       return compare(
-          common,
-          head.solve(train, initial),
-          Optional.of(new Adapted(adapted, adapted, wins)),
-          tested,
-          test.isPresent());
+          common, new Own(dense.apply(head.solve(train, initial))), adapted, wins, judge);
     }
     SoloTrainer solo = run.soloTrainer(initial, pause);
     Trial baseline = solo.search(parts.train(), parts.test(), run.soloLearningRate());
-    float[] alone = test.isPresent() ? solo.finish(baseline, all) : baseline.model();
+    Own alone =
+        new Own(dense.apply(test.isPresent() ? solo.finish(baseline, all) : baseline.model()));
     // A demo may have drawn its test data from the same table.
     boolean isSeparate = test.filter(other -> other.grouping() != own.grouping()).isPresent();
     boolean areSamePeople = named(tested, train, true) > 0.5;
     if ((!isSeparate || areSamePeople) && !areNewCases(tested, train)) {
-      return compare(common, alone, Optional.empty(), tested, test.isPresent());
+      return keep(common, alone, Skipped.NO_NEW_CASES, judge);
     }
     float[] together = common.parameters();
     SoloTrainer adapting =
@@ -160,8 +258,9 @@ public record Personalisation(
             !areTooFew
                 && gain.filter(found -> isClear(found, Math.abs(onKnown - score), chance))
                     .isPresent();
-    Adapted adapted = new Adapted(onAll, test.isPresent() ? onAll : trial.model(), wins);
-    return compare(common, alone, Optional.of(adapted), tested, test.isPresent());
+    Own adapted =
+        new Own(common.adapted(onAll), common.adapted(test.isPresent() ? onAll : trial.model()));
+    return compare(common, alone, adapted, wins, judge);
   }
 
   private static boolean areNewCases(Dataset tested, Dataset train) {
@@ -196,50 +295,74 @@ public record Personalisation(
     return new Scores(samples, common.architecture(), common.loss(), common.offsets());
   }
 
-  private static Personalisation compare(
-      TrainedModel common,
-      float[] alone,
-      Optional<Adapted> adapted,
-      Dataset tested,
-      boolean isUnseen) {
-    Scores scores = scores(common, tested);
-    float[] ofAlone = scores.outputs(alone, Mask.full(common.layout()));
-    float[] ofTogether = scores.outputs(common.parameters(), common.mask());
-    float[] ofKept = ofTogether.clone();
-    double score = Double.NaN;
-    Optional<Interval> gain = Optional.empty();
-    if (adapted.isPresent()) {
-      float[] ofAdapted = scores.outputs(adapted.get().scored(), common.mask());
-      score = scores.of(ofAdapted);
-      gain = scores.gain(ofAdapted, ofTogether, _ -> true);
-      IntPredicate second = HoldOut.secondHalf(tested)::get;
-      int width = common.architecture().classes();
-      for (IntPredicate half : List.of(second, second.negate())) {
-        IntPredicate other = half.negate();
-        if (adapted
-            .get()
-            .wins()
-            .test(scores.gain(ofAdapted, ofTogether, other), scores.of(ofAdapted, other))) {
-          IntStream.range(0, ofKept.length)
-              .filter(i -> half.test(i / width))
-              .forEach(i -> ofKept[i] = ofAdapted[i]);
-        }
-      }
+  private static float[] outputs(TrainedModel model, Dataset samples) {
+    int batch = Evaluator.batchSize(model.architecture().stack());
+    try (Predictor predictor = model.predictor(batch)) {
+      return predictor.outputs(samples);
     }
-    boolean adapts = adapted.isPresent() && adapted.get().wins().test(gain, score);
+  }
+
+  private static Personalisation keep(TrainedModel common, Own alone, Skipped why, Tested tested) {
+    Scores scores = scores(common, tested.samples);
+    float[] ofAlone = outputs(alone.scored, tested.samples);
+    float[] ofCommon = outputs(common, tested.samples);
     return new Personalisation(
         scores.metric(),
-        tested.size(),
-        isUnseen,
+        tested.samples.size(),
+        tested.isUnseen,
         scores.of(ofAlone),
-        scores.of(ofTogether),
-        score,
+        scores.of(ofCommon),
+        Double.NaN,
+        scores.of(ofCommon),
+        scores.gain(ofCommon, ofAlone),
+        Optional.empty(),
+        Optional.of(why),
+        false,
+        alone.model,
+        common);
+  }
+
+  /**
+   * @param wins whether a gain over the common model, and a score, are reason to keep the adapted
+   *     one
+   */
+  private static Personalisation compare(
+      TrainedModel common,
+      Own alone,
+      Own adapted,
+      BiPredicate<Optional<Interval>, Double> wins,
+      Tested tested) {
+    Scores scores = scores(common, tested.samples);
+    float[] ofAlone = outputs(alone.scored, tested.samples);
+    float[] ofCommon = outputs(common, tested.samples);
+    float[] ofAdapted = outputs(adapted.scored, tested.samples);
+    float[] ofKept = ofCommon.clone();
+    IntPredicate second = HoldOut.secondHalf(tested.samples)::get;
+    int width = common.architecture().classes();
+    for (IntPredicate half : List.of(second, second.negate())) {
+      IntPredicate other = half.negate();
+      if (wins.test(scores.gain(ofAdapted, ofCommon, other), scores.of(ofAdapted, other))) {
+        IntStream.range(0, ofKept.length)
+            .filter(i -> half.test(i / width))
+            .forEach(i -> ofKept[i] = ofAdapted[i]);
+      }
+    }
+    Optional<Interval> gain = scores.gain(ofAdapted, ofCommon, _ -> true);
+    boolean adapts = wins.test(gain, scores.of(ofAdapted));
+    return new Personalisation(
+        scores.metric(),
+        tested.samples.size(),
+        tested.isUnseen,
+        scores.of(ofAlone),
+        scores.of(ofCommon),
+        scores.of(ofAdapted),
         scores.of(ofKept),
         scores.gain(ofKept, ofAlone),
         gain,
-        adapted.isEmpty(),
+        Optional.empty(),
         adapts,
-        adapts ? common.adapted(adapted.get().parameters()) : common);
+        alone.model,
+        adapts ? adapted.model : common);
   }
 
   /** The parameters that a partner alone would start from: none that others have trained. */
@@ -264,9 +387,73 @@ public record Personalisation(
     }
   }
 
-  /** Which model is kept: {@code adapted} or {@code together}. */
+  /** Which model is kept: {@code common}, {@code blended} or {@code adapted}. */
   public String keeps() {
-    return keepsAdapted ? "adapted" : "together";
+    return model.blend().isPresent() ? "blended" : keepsAdapted ? "adapted" : "common";
+  }
+
+  /** Whether the samples are enough for a comparison, and it shows no gain over training alone. */
+  public boolean addsNothing() {
+    return gain.filter(found -> found.low() <= 0).isPresent();
+  }
+
+  /** Puts the scores into a JSON object, and returns it. Those that are NaN become null. */
+  public ObjectNode writeScores(ObjectNode json) {
+    DoubleFunction<Double> number = score -> Double.isFinite(score) ? score : null;
+    json.put("metric", metric)
+        .put("testSamples", isUnseen ? tested : 0)
+        .put("alone", number.apply(alone))
+        .put("common", number.apply(common))
+        .put("adapted", number.apply(adapted))
+        .put("keeps", keeps())
+        .put("kept", number.apply(kept));
+    gain.ifPresent(
+        found -> json.putObject("gain").put("low", found.low()).put("high", found.high()));
+    return json;
+  }
+
+  /** The scores and what follows from them, as sentences for the owner. */
+  public List<String> report() {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        format(
+            "%s on %s: alone %s, common %s, kept %s.",
+            metric,
+            Figures.count(tested, isUnseen ? "test sample" : "training sample"),
+            text(alone),
+            text(common),
+            text(kept)));
+    lines.add(
+        "Against alone: %s.%s"
+            .formatted(text(gain), addsNothing() ? " Joining added nothing measurable here." : ""));
+    if (!isUnseen) {
+      lines.add(
+          "These scores are too high, because the common model trained on these samples, and they"
+              + " chose the other models' settings. For fair ones, provide test data, such as a"
+              + " test.csv beside train.csv.");
+    }
+    model
+        .blend()
+        .map(Blend::weights)
+        .map(
+            shares ->
+                format(
+                    "The blend is %.0f %% your trees, %.0f %% your network and %.0f %% the common model."
+                        + " It suits cases like yours; for other places, use the common model.",
+                    100 * shares.trees(), 100 * shares.network(), 100 * shares.common()))
+        .ifPresent(lines::add);
+    skipped.ifPresent(why -> lines.add(why.text));
+    if (skipped.isEmpty() && !keepsAdapted) {
+      boolean isUnsure = adaptationGain.filter(found -> found.low() > 0).isPresent();
+      lines.add(
+          "You keep the common model. A personalised one against it: %s.%s"
+              .formatted(
+                  text(adaptationGain),
+                  isUnsure
+                      ? " That gain may not hold for other people or machines; test data of at least ten of them could show it."
+                      : ""));
+    }
+    return lines;
   }
 
   /** A score for people. */

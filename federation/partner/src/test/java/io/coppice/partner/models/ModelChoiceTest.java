@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
+import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.model.Mask;
@@ -42,6 +43,7 @@ class ModelChoiceTest {
   private IntFunction<String> labels = x -> x < 100 ? "a" : "b";
   private Optional<TrainedModel> adapted = Optional.empty();
   private boolean hasTestData = true;
+  private int rows = 200;
 
   private ModelStore store() {
     return new ModelStore(new PartnerHome("a", directory));
@@ -87,7 +89,7 @@ class ModelChoiceTest {
     Path file =
         Files.writeString(
             directory.resolve("own.csv"),
-            IntStream.range(0, 200)
+            IntStream.range(0, rows)
                 .mapToObj(x -> x + "," + labels.apply(x))
                 .collect(Collectors.joining("\n", "x,label\n", "\n")));
     return new ModelChoice(
@@ -293,14 +295,14 @@ class ModelChoiceTest {
   @Test
   void aSharedCopyFollowsTheCurrentModel(@TempDir Path shared) throws IOException {
     Path copy = shared.resolve("model.onnx");
-    store().shareIn(Optional.of(shared));
+    store().shareIn(Optional.of(shared), false);
     offer(model("s1", 110));
     offer(model("s2", 100));
     assertThat(copy).hasSameBinaryContentAs(store().file("s2"));
     assertThat(Files.getPosixFilePermissions(copy)).contains(PosixFilePermission.OTHERS_READ);
 
     store().use("s1");
-    store().shareIn(Optional.empty());
+    store().shareIn(Optional.empty(), false);
     store().use("s2");
     assertThat(copy).hasSameBinaryContentAs(store().file("s1"));
     assertThat(ModelCard.read(copy).warnings()).isEmpty();
@@ -358,28 +360,103 @@ class ModelChoiceTest {
   }
 
   @Test
-  void aSeriesMayMoveToPlainDpSgdIfItsAnswersStayGood() throws IOException {
-    labels = x -> x < 186 ? "a" : "b";
-    // The offsets move the threshold of these weights from 160 to 186.
-    Function<String, ModelCard> weighted =
-        run -> model(run, List.of("a", "b"), 0, 0.05f, 0, -7.98f);
-    offer(withShares(weighted.apply("s1"), 0.93, 0.07));
+  void offsetsStayAlsoWithNoise() throws IOException {
+    offer(withShares(model("s1", 100), 0.8, 0.2));
 
-    assertThat(offer(withoutOffsets(weighted.apply("s2"), 0.93, 0.07))).isEqualTo("s1");
-    assertThat(told).anyMatch(line -> line.contains("s2 is clearly worse on your data"));
-    assertThat(offer(withoutOffsets(model("s3", 186), 0.5, 0.5))).isEqualTo("s1");
-    assertThat(offer(withoutOffsets(model("s4", 186), 0.93, 0.07))).isEqualTo("s4");
+    assertThat(offer(withoutOffsets(model("s2", 100), 0.8, 0.2))).isEqualTo("s1");
+    assertThat(told.getLast()).contains("shift its probabilities");
+  }
+
+  /** Every tenth row costs 1,000.5, and the others nearly nothing. The mean is 100. */
+  private void useCosts() {
+    labels = x -> String.valueOf((x % 10 == 0 ? 1000.5 : 0) + x / 1000.0);
+    rows = 1500;
+  }
+
+  /** Predicts the same amount for everybody. */
+  private static ModelCard costs(String run, float amount) {
+    Architecture network = new Architecture("logistic", 1, 1, 1, 1);
+    DataSpec data = model(run, 0).model().data().predicting(new Target(100, 300, ""));
+    float[] parameters = {0, (amount - 100) / 300};
+    return ModelCard.of(
+        new TrainedModel(
+            run,
+            0,
+            0,
+            network,
+            Loss.SQUARED_ERROR,
+            data,
+            Mask.full(network.layout()),
+            parameters,
+            "",
+            List.of()));
+  }
+
+  /** Its absolute errors are far lower, because most people cost nothing. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aModelThatPredictsTooLittleNeverReplacesASoundOne(boolean isUnseen) throws IOException {
+    hasTestData = isUnseen;
+    useCosts();
+    offer(costs("s1", 96));
+    adapted = Optional.of(costs("s2", 100).model());
+
+    assertThat(offer(costs("s2", 41))).isEqualTo("s1");
+    assertThat(told.getLast()).contains("its mean prediction is 41, where the truth is 101");
+    adapted = Optional.empty();
+    assertThat(offer(costs("s3", 98))).isEqualTo("s3");
   }
 
   @Test
-  void offsetsStayWithoutNoiseOrWithoutAComparison() throws IOException {
-    offer(withShares(model("s1", 100), 0.8, 0.2));
-    ModelCard exact = withoutOffsets(model("s2", 100), 0.8, 0.2);
-    exact.json().put("differentialPrivacy", false);
+  void aBiasedFirstModelGetsAWarningAndDoesNotKeepASoundOneOut() throws IOException {
+    useCosts();
 
-    assertThat(offer(exact)).isEqualTo("s1");
-    labels = x -> x < 100 ? "b" : "a";
-    assertThat(offer(withoutOffsets(model("s3", 100), 0.8, 0.2))).isEqualTo("s1");
+    assertThat(offer(costs("s1", 41))).isEqualTo("s1");
+    assertThat(told.getFirst()).startsWith("Warning: The common model of s1 is biased");
+    assertThat(offer(costs("s2", 115))).isEqualTo("s2");
+  }
+
+  @Test
+  void smallStepsDoNotAddUpToABias() throws IOException {
+    useCosts();
+    for (int step = 0; step < 7; step++) {
+      offer(costs("s" + step, 100 - 10 * step));
+    }
+    assertThat(store().current()).isEqualTo("s3");
+  }
+
+  @Test
+  void aSiteWithHigherCostsThanTheOthersStillGetsNewModels() throws IOException {
+    useCosts();
+    offer(costs("s1", 60));
+
+    assertThat(offer(costs("s2", 54))).isEqualTo("s2");
+  }
+
+  /** Both answer "a" everywhere, and their Brier scores differ by less than the margin. */
+  @Test
+  void aDoubledRiskNeverReplacesASoundOne() throws IOException {
+    rows = 1500;
+    labels = x -> x % 14 == 0 ? "b" : "a";
+    offer(model("s1", List.of("a", "b"), 0, 0, 0, (float) Math.log(0.07 / 0.93)));
+
+    assertThat(offer(model("s2", List.of("a", "b"), 0, 0, 0, (float) Math.log(0.14 / 0.86))))
+        .isEqualTo("s1");
+    assertThat(told).anyMatch(line -> line.contains("s2 is clearly more biased"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void anAdaptedModelIsSharedOnlyWithConsent(boolean agrees, @TempDir Path shared)
+      throws IOException {
+    store().shareIn(Optional.of(shared), agrees);
+    adapted = Optional.of(model("s1", 100).model());
+
+    assertThat(offer(model("s1", 110))).isEqualTo("s1.adapted");
+
+    Path copy = shared.resolve("model.onnx");
+    assertThat(copy).hasSameBinaryContentAs(store().file(agrees ? "s1.adapted" : "s1"));
+    assertThat(ModelCard.read(copy).json().has("adapted")).isEqualTo(agrees);
   }
 
   @Test

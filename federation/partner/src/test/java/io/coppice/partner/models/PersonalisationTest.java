@@ -1,14 +1,17 @@
 package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Scores;
+import io.coppice.partner.models.Personalisation.Skipped;
 import io.coppice.planner.Overrides;
 import io.coppice.run.RunDefinition;
 import java.io.IOException;
@@ -25,13 +28,16 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The others' patients are ill if a is high. */
+/**
+ * The others' patients are ill if a is high. With sigmoids, the model is fine-tuned, not blended.
+ */
 class PersonalisationTest {
 
   private final RunDefinition run =
       RunDefinition.of(
           new Overrides()
               .set("model.network=logistic")
+              .set("model.loss=bce")
               .set("data.classes=[ill, well]")
               .set("data.columns=[{name: a, kind: number}, {name: b, kind: number}]")
               .complete()
@@ -48,6 +54,18 @@ class PersonalisationTest {
           run.dataSpec(),
           mask,
           new float[] {1.5f, 0, -1.5f, 0, 0, 0},
+          "Epsilon is 8.",
+          List.of());
+  private final TrainedModel blendable =
+      new TrainedModel(
+          "run",
+          9,
+          0,
+          run.architecture(),
+          Loss.SOFTMAX_CROSS_ENTROPY,
+          run.dataSpec(),
+          mask,
+          common.parameters(),
           "Epsilon is 8.",
           List.of());
   private final Random random = new Random(1);
@@ -72,9 +90,71 @@ class PersonalisationTest {
     return Datasets.open(Files.write(directory.resolve("patients.csv"), lines), Split.TRAIN);
   }
 
+  private Dataset randomLabels(int rows) throws IOException {
+    List<String> lines = new ArrayList<>(List.of("a,b,label"));
+    for (int row = 0; row < rows; row++) {
+      lines.add(
+          random.nextFloat()
+              + ","
+              + random.nextFloat()
+              + (random.nextBoolean() ? ",ill" : ",well"));
+    }
+    return Datasets.open(Files.write(directory.resolve("patients.csv"), lines), Split.TRAIN);
+  }
+
   private Personalisation of(Dataset own, Dataset test) {
     return Personalisation.of(
         run, common, run.initialParameters(), own, Optional.ofNullable(test), () -> {});
+  }
+
+  private Personalisation blend(Dataset own, Dataset test) {
+    return Personalisation.of(
+        run, blendable, run.initialParameters(), own, Optional.ofNullable(test), () -> {});
+  }
+
+  @Test
+  void siteThatDiffersKeepsABlendAndHearsThatJoiningAddedNothing() throws IOException {
+    Personalisation found = blend(patients(600, false), patients(500, false));
+
+    assertThat(found.keeps()).isEqualTo("blended");
+    assertThat(found.common()).isLessThan(0.6);
+    assertThat(found.kept()).isGreaterThan(0.88).isCloseTo(found.alone(), within(0.01));
+    assertThat(found.model().privacy()).doesNotContain("Epsilon").contains("does not protect");
+    assertThat(found.report()).anyMatch(line -> line.contains("Joining added nothing"));
+  }
+
+  @Test
+  void smallSiteLikeTheOthersGainsFromTheCommonModel() throws IOException {
+    Personalisation found = blend(patients(120, true), patients(3000, true));
+
+    assertThat(found.gain().orElseThrow().low()).isPositive();
+    assertThat(found.report()).noneMatch(line -> line.contains("Joining added nothing"));
+  }
+
+  @Test
+  void aTestFileOverrulesTheBlend() throws IOException {
+    Personalisation found = blend(patients(600, false), patients(500, true));
+
+    assertThat(found.model()).isSameAs(blendable);
+    assertThat(found.kept()).isEqualTo(found.common());
+  }
+
+  /** The labels are random, so only a model that has trained on a row can know its label. */
+  @Test
+  void withoutATestFileTheBlendIsScoredOnRowsThatItHasNotLearnt() throws IOException {
+    Personalisation found = blend(randomLabels(1000), null);
+
+    assertThat(found.keeps()).isEqualTo("blended");
+    assertThat(found.kept()).isLessThan(0.6);
+    assertThat(found.report()).anyMatch(line -> line.startsWith("These scores are too high"));
+  }
+
+  @Test
+  void tooFewRowsAreNotBlended() throws IOException {
+    Personalisation found = blend(patients(Personalisation.MIN_BLENDED_ROWS - 1, false), null);
+
+    assertThat(found.skipped()).contains(Skipped.FEW_ROWS);
+    assertThat(found.model()).isSameAs(blendable);
   }
 
   @Test
@@ -82,7 +162,7 @@ class PersonalisationTest {
     Personalisation found = of(patients(1000, false), patients(500, false));
 
     assertThat(found.keeps()).isEqualTo("adapted");
-    assertThat(found.together()).isLessThan(0.6);
+    assertThat(found.common()).isLessThan(0.6);
     assertThat(found.kept()).isEqualTo(found.adapted()).isGreaterThan(0.88);
     assertThat(Personalisation.text(found.adaptationGain())).startsWith("better (+0.");
     Path file = directory.resolve("models/run.onnx");
@@ -108,7 +188,7 @@ class PersonalisationTest {
 
     assertThat(Personalisation.text(found.adaptationGain())).startsWith("worse (-0.");
     assertThat(found.model()).isSameAs(common);
-    assertThat(found.kept()).isEqualTo(found.together());
+    assertThat(found.kept()).isEqualTo(found.common());
   }
 
   /** They may all be of three people, each with a quirk that the next person lacks. */
@@ -118,7 +198,7 @@ class PersonalisationTest {
     Datasets.Parts demo = Datasets.holdOut(own);
 
     for (Personalisation found : List.of(of(own, null), of(demo.train(), demo.test()))) {
-      assertThat(found.needsEvidence()).isTrue();
+      assertThat(found.skipped()).contains(Skipped.NO_NEW_CASES);
       assertThat(found.model()).isSameAs(common);
     }
   }
@@ -129,8 +209,9 @@ class PersonalisationTest {
 
     assertThat(of(patients(1000, "date", days, _ -> false), null).keepsAdapted()).isTrue();
     assertThat(of(named(1000, "P", 100), null).keepsAdapted()).isTrue();
-    assertThat(of(named(1000, "P", 3), null).needsEvidence()).isTrue();
-    assertThat(of(named(1000, "P", 3), named(500, "P", 3)).needsEvidence()).isTrue();
+    assertThat(of(named(1000, "P", 3), null).skipped()).contains(Skipped.NO_NEW_CASES);
+    assertThat(of(named(1000, "P", 3), named(500, "P", 3)).skipped())
+        .contains(Skipped.NO_NEW_CASES);
     assertThat(of(named(1000, "P", 3), named(500, "Q", 2)).keepsAdapted()).isFalse();
   }
 
@@ -144,7 +225,7 @@ class PersonalisationTest {
     Personalisation found =
         of(patients(1000, false), patients(2000, "note", _ -> "", row -> row < 1000));
 
-    assertThat(found.kept()).isLessThan(Math.min(found.together(), found.adapted()) - 0.1);
+    assertThat(found.kept()).isLessThan(Math.min(found.common(), found.adapted()) - 0.1);
   }
 
   /** The test data may be of one more person, who happens to share some of the quirk. */
