@@ -35,18 +35,20 @@ import coalition
 HERE = Path(__file__).resolve().parent
 PARTS = ("train", "test")
 MIN_PRIVATE = 50  # samples of a site in a private run
+TIE = 0.01
 PHOTO_SITES = 10
 DIRICHLET = 0.5
 THEMES = {
     "light": {"text": "#1f2328", "alone": "#8c959f", "noise": "#bf8700", "together": "#2d7d46",
-              "pooled": "#7aa5d6"},
+              "pooled": "#7aa5d6", "own blend": "#57606a"},
     "dark": {"text": "#e6edf3", "alone": "#7d8590", "noise": "#e3b341", "together": "#56c271",
-             "pooled": "#4f7cb0"},
+             "pooled": "#4f7cb0", "own blend": "#adbac7"},
 }
 LEGEND = {
     "alone": "each site alone",
-    "together": "together, without noise",
-    "noise": "together, with differential privacy",
+    "own blend": "its own blend, without the common model",
+    "noise": "the kept model, with differential privacy",
+    "together": "the kept model, without noise",
     "pooled": "all data pooled",
 }
 RACERS = {  # each with its title and colour
@@ -56,6 +58,7 @@ RACERS = {  # each with its title and colour
     "small": ("LeNet-5, dense from the start", "noise"),
 }
 DEFAULT_EPSILON = "3.5"  # what 'run start' chooses with the partners' default answers
+SMALL, LARGE = "250", "20000"  # the most rows that a site uses for its blend
 MIN_OF_CATEGORY = 20  # rows; LightGBM makes no smaller leaf
 METRICS = {
     "R²": r2_score, "AUC": roc_auc_score, "accuracy": accuracy_score,
@@ -100,8 +103,7 @@ def demo(coppice, data, report, *options):
 def site_scores(report):
     """A row for each site, with the scores on its own test data."""
     sites = pd.DataFrame(report["sites"]).set_index("name")
-    return sites[["testSamples", "alone", "together", "kept"]].rename(
-        columns={"together": "common", "kept": "adapted"})
+    return sites[["testSamples", "alone", "common", "kept"]].rename(columns={"kept": "adapted"})
 
 
 class Peers:
@@ -119,8 +121,8 @@ class Peers:
         self.sites = rows.site.to_numpy()
         self.seed = seed
 
-    def score(self, tool, sites):
-        """The score on all test rows. Each site answers its own; None stands for all sites."""
+    def answers(self, tool, sites):
+        """Each site answers its own test rows; None stands for all sites."""
         answers = np.zeros(len(self.y))
         for site in sites:
             rows = ~self.is_train & (site is None or self.sites == site)
@@ -128,13 +130,21 @@ class Peers:
             answers[rows] = (
                 model.predict_proba(self.x[rows]) @ model.classes_ if self.metric == "AUC"
                 else model.predict(self.x[rows]))
-        return METRICS[self.metric](self.y[~self.is_train], answers[~self.is_train])
+        return answers
+
+    def score(self, answers, site=None):
+        """The score on the test rows of one site, or of all."""
+        rows = ~self.is_train & (site is None or self.sites == site)
+        return METRICS[self.metric](self.y[rows], answers[rows])
 
     def best(self):
         """Alone and pooled. The test data choose the tool, which favours the rivals."""
-        return {
-            kind: max(self.score(tool, sites) for tool in (self.linear, self.trees))
-            for kind, sites in (("alone", set(self.sites[~self.is_train])), ("pooled", [None]))}
+        sites = set(self.sites[~self.is_train])
+        alone, pooled = (
+            max((self.answers(tool, some) for tool in (self.linear, self.trees)), key=self.score)
+            for some in (sites, [None]))
+        return {"alone": self.score(alone), "pooled": self.score(pooled),
+                "sites": {site: self.score(alone, site) for site in sites}}
 
     def fit(self, tool, site=None):
         """Trains on the rows of one site, or of all."""
@@ -168,21 +178,32 @@ def table(source, results, seeds):
         if not report.exists():
             subprocess.run([
                 HERE / "run", "tables", source.parent, "--tables", source.name, "--epsilon", epsilon,
-                "--seeds", ",".join(map(str, seeds)), "--reports", results], check=True)
+                "--seeds", ",".join(map(str, seeds)), "--reports", results,
+                "--site-rows", f"{SMALL},{LARGE}" if kind == "noise" else LARGE], check=True)
         runs[kind] = json.loads(report.read_text(encoding="utf-8"))
     first = runs["together"][0]
     peers = cached(
         results / f"{source.name}-peers.json", lambda: Peers(source, first, seeds[0]).best())
     plain, noisy = (pd.DataFrame(own).mean(numeric_only=True) for own in runs.values())
+
+    def blend(kind, rows, key):
+        return np.mean([run["sites"][rows][key] for run in runs[kind]])
+
+    kept = pd.DataFrame(run["sites"][LARGE]["keptBySite"] for run in runs["noise"]).astype(float)
+    gains = (kept.mean() - pd.Series(peers["sites"])).dropna()
     return f"{source.name}, {first['metric']}", {
-        "alone": peers["alone"], "together": plain.score, "noise": noisy.score,
-        "pooled": peers["pooled"], "width": plain.width, "upload, MB": plain.uploadBytes / 1e6,
-        "file, kB": plain.fileBytes / 1e3}
+        "alone": peers["alone"], "own blend": blend("noise", LARGE, "alone"),
+        "common, noise": noisy.score, "noise": blend("noise", LARGE, "kept"),
+        "common": plain.score, "together": blend("together", LARGE, "kept"),
+        "pooled": peers["pooled"], "small, own blend": blend("noise", SMALL, "alone"),
+        "small, noise": blend("noise", SMALL, "kept"),
+        "sites": len(gains), "losing sites": (gains < -TIE).sum(), "width": plain.width,
+        "upload, MB": plain.uploadBytes / 1e6, "file, kB": plain.fileBytes / 1e3}
 
 
 def losses(scores):
-    """Names the tables on which the sites score higher alone."""
-    lost = {kind: scores.index[scores[kind] < scores.alone] for kind in ("together", "noise")}
+    """Names the tables on which the sites score clearly higher alone."""
+    lost = {kind: scores.index[scores[kind] < scores.alone - TIE] for kind in ("together", "noise")}
     return "".join(
         f"* {LEGEND[kind]}: loses {len(names)} of {len(scores)} ({'; '.join(names)})\n"
         for kind, names in lost.items())
@@ -310,13 +331,14 @@ def draw(scores, colours, file):
     gains = scores[list(LEGEND)].sub(scores.alone, axis=0).sort_values("together", ascending=False)
     axes.axvline(0, color=colours["alone"], label=LEGEND["alone"])
     for kind, style in (
+            ("own blend", {"marker": "x", "markersize": 7}),
             ("together", {"marker": "o", "markersize": 9}),
             ("noise", {"marker": "D", "markersize": 6}),
             ("pooled", {"marker": "|", "markersize": 14, "markeredgewidth": 2.5})):
         axes.plot(
             gains[kind], gains.index, linestyle="", color=colours[kind], label=LEGEND[kind], **style)
     axes.set_xlabel("test score, minus that of the sites alone; left of the line, alone is better")
-    figure.legend(loc="outside upper center", ncols=4, frameon=False, handletextpad=0.4)
+    figure.legend(loc="outside upper center", ncols=3, frameon=False, handletextpad=0.4)
     save(figure, file)
 
 

@@ -10,6 +10,7 @@ import io.coppice.data.source.Split;
 import io.coppice.data.table.SchemaFile;
 import io.coppice.data.table.SchemaInference;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.run.AgentData;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
@@ -86,6 +88,14 @@ public final class TableBenchmark implements Callable<Integer> {
           "Starts from a guessed schema alone, with ranges that are so many times as wide.")
   private Double widening;
 
+  @Option(
+      names = "--site-rows",
+      split = ",",
+      paramLabel = "ROWS",
+      description =
+          "Each site also personalises the model with at most so many of its rows, and answers its own test rows.")
+  private List<Integer> siteRows = List.of();
+
   public static void main(String[] arguments) {
     System.exit(new CommandLine(new TableBenchmark()).execute(arguments));
   }
@@ -98,8 +108,8 @@ public final class TableBenchmark implements Callable<Integer> {
     }
 
     System.out.println(
-        "| table | epsilon | metric | mean | by seed | predicted / true total | rounds | width | upload, MB | file, kB | seconds |");
-    System.out.println("|---".repeat(11) + "|");
+        "| table | epsilon | metric | mean | by seed | predicted / true total | rounds | width | upload, MB | file, kB | seconds | rows: own blend, kept |");
+    System.out.println("|---".repeat(12) + "|");
     int exitCode = 0;
     for (Path table : folders()) {
       try {
@@ -149,7 +159,9 @@ public final class TableBenchmark implements Callable<Integer> {
       if (widening != null) {
         data.startFrom(schema(table.path(), widening));
       }
-      scores.add(measure(data, given, seed));
+      SimulatedRun.Result result = train(data, given, seed);
+      scores.add(
+          TableScore.of(result, data.test(), model -> sites(result.run(), model, table.path())));
     }
     if (reports != null) {
       Path file =
@@ -159,7 +171,7 @@ public final class TableBenchmark implements Callable<Integer> {
     }
     System.out.printf(
         Locale.ROOT,
-        "| %s | %s | %s | %.3f | %s | %s | %s | %s | %.2f | %.0f | %.0f |%n",
+        "| %s | %s | %s | %.3f | %s | %s | %s | %s | %.2f | %.0f | %.0f | %s |%n",
         table.path().getFileName(),
         epsilon,
         scores.getFirst().metric(),
@@ -170,7 +182,31 @@ public final class TableBenchmark implements Callable<Integer> {
         each(scores, TableScore::width, 0),
         mean(scores, TableScore::uploadBytes) / 1e6,
         mean(scores, TableScore::fileBytes) / 1e3,
-        ClientUpdate.secondsSince(start));
+        ClientUpdate.secondsSince(start),
+        siteRows.stream()
+            .map(
+                rows ->
+                    String.format(
+                        Locale.ROOT,
+                        "%d: %.3f, %.3f",
+                        rows,
+                        mean(scores, one -> one.sites().get(rows).alone()),
+                        mean(scores, one -> one.sites().get(rows).kept())))
+            .collect(Collectors.joining("; ")));
+  }
+
+  private Map<Integer, SiteScores> sites(RunDefinition run, TrainedModel common, Path table) {
+    return siteRows.stream()
+        .collect(
+            Collectors.toMap(
+                rows -> rows,
+                rows ->
+                    SiteScores.of(
+                        run,
+                        common,
+                        Datasets.open(table, Split.TRAIN),
+                        Datasets.open(table, Split.TEST),
+                        rows)));
   }
 
   /** The settings of a demo in which each agent is a partner with a keeper. */
@@ -217,10 +253,11 @@ public final class TableBenchmark implements Callable<Integer> {
   /** Plans and trains as the demo does, with statistics first. */
   static TableScore measure(LocalData.Options table, Overrides given, int seed)
       throws InterruptedException {
-    return measure(new LocalData(table, given, Purpose.EXPERIMENT), given, seed);
+    LocalData data = new LocalData(table, given, Purpose.EXPERIMENT);
+    return TableScore.of(train(data, given, seed), data.test());
   }
 
-  private static TableScore measure(LocalData data, Overrides given, int seed)
+  private static SimulatedRun.Result train(LocalData data, Overrides given, int seed)
       throws InterruptedException {
     SplittableRandom random = new SplittableRandom(seed);
     List<AgentData> shares = data.share(data.plan().definition());
@@ -229,9 +266,7 @@ public final class TableBenchmark implements Callable<Integer> {
       RunModel counts = new SimulatedRun(counting, random).train(shares).model();
       data.take(Histograms.read(counting, SumAlgorithm.totals(counting, counts)));
     }
-    return TableScore.of(
-        new SimulatedRun(RunDefinition.of(data.plan().definition(), 0), random).train(shares),
-        data.test());
+    return new SimulatedRun(RunDefinition.of(data.plan().definition(), 0), random).train(shares);
   }
 
   private static double mean(List<TableScore> scores, ToDoubleFunction<TableScore> figure) {

@@ -15,6 +15,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
@@ -25,6 +26,7 @@ import java.util.stream.IntStream;
  * @param totalRatio the sum of the predicted numbers over that of the true ones; NaN for classes
  * @param width the outputs of the exported network's first layer
  * @param uploadBytes of one agent
+ * @param sites what the sites keep, by the most rows that each may use
  */
 record TableScore(
     String metric,
@@ -35,12 +37,23 @@ record TableScore(
     long uploadBytes,
     long fileBytes,
     String label,
-    List<String> columns) {
+    List<String> columns,
+    Map<Integer, SiteScores> sites) {
 
   /**
    * @param test as it was read
    */
   static TableScore of(SimulatedRun.Result result, Dataset test) {
+    return of(result, test, _ -> Map.of());
+  }
+
+  /**
+   * @param sites scores the sites' personalisations of the common model
+   */
+  static TableScore of(
+      SimulatedRun.Result result,
+      Dataset test,
+      Function<TrainedModel, Map<Integer, SiteScores>> sites) {
     RunDefinition run = result.run();
     RunModel last = result.model();
     TrainedModel model =
@@ -57,11 +70,11 @@ record TableScore(
                 "",
                 run.logitOffsets()));
     try (Evaluator evaluator = run.evaluator()) {
-      Map.Entry<String, Double> score =
-          score(evaluator.evaluate(last.parameters(), last.mask(), run.preprocess(test)).metrics());
+      Metrics metrics =
+          evaluator.evaluate(last.parameters(), last.mask(), run.preprocess(test)).metrics();
       return new TableScore(
-          score.getKey(),
-          score.getValue(),
+          metric(metrics),
+          score(metric(metrics), metrics),
           run.dataSpec().target().isPresent()
               ? new Predictions(model, test).totalRatio().orElse(Double.NaN)
               : Double.NaN,
@@ -70,25 +83,34 @@ record TableScore(
           result.uploadBytes(),
           OnnxFile.size(model, CoppiceVersion.read()),
           run.dataSpec().label().orElse(""),
-          run.dataSpec().columns().stream().map(Feature::name).toList());
+          run.dataSpec().columns().stream().map(Feature::name).toList(),
+          sites.apply(model));
     }
   }
 
-  private static Map.Entry<String, Double> score(Metrics metrics) {
+  static String metric(Metrics metrics) {
     return switch (metrics) {
-      case NumberMetrics numbers -> Map.entry("R²", numbers.r2().orElse(Double.NaN));
-      case ClassMetrics classes when classes.auc().isPresent() ->
-          Map.entry("AUC", classes.auc().orElseThrow());
+      case NumberMetrics _ -> "R²";
+      case ClassMetrics classes when classes.auc().isPresent() -> "AUC";
       case ClassMetrics classes
           when classes.rare().isPresent() && classes.share(classes.largest()) > 0.5 ->
-          Map.entry(
-              "macro F1",
-              IntStream.range(0, classes.samples().size())
-                  .filter(c -> classes.samples().get(c) > 0)
-                  .mapToDouble(classes::f1)
-                  .average()
-                  .orElseThrow());
-      case ClassMetrics classes -> Map.entry("accuracy", classes.accuracy());
+          "macro F1";
+      case ClassMetrics _ -> "accuracy";
+    };
+  }
+
+  /** Returns NaN if the samples do not define the metric. */
+  static double score(String metric, Metrics metrics) {
+    return switch (metrics) {
+      case NumberMetrics numbers -> numbers.r2().orElse(Double.NaN);
+      case ClassMetrics classes when metric.equals("AUC") -> classes.auc().orElse(Double.NaN);
+      case ClassMetrics classes when metric.equals("macro F1") ->
+          IntStream.range(0, classes.samples().size())
+              .filter(c -> classes.samples().get(c) > 0)
+              .mapToDouble(classes::f1)
+              .average()
+              .orElseThrow();
+      case ClassMetrics classes -> classes.accuracy();
     };
   }
 }
