@@ -26,6 +26,7 @@ import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
@@ -102,13 +103,22 @@ final class NextRun {
             .or(view::newestClosedRound)
             .orElseThrow(
                 () -> UserError.failed("Run %s has no model: try --from last.", earlier.id()));
-    validated =
-        earlier.usesValidation()
-            ? view.validation().near(round.round())
-            : view.validation().newest();
     try (KafkaEvidence evidence = new KafkaEvidence(log)) {
       link = Lineage.round(evidence, earlier, round.round());
-      trained = Lineage.model(evidence, earlier, link, RunVerifier.Options.DEFAULT_THREADS);
+      Lineage.Replay replay =
+          Lineage.replay(
+              evidence,
+              earlier,
+              link.getRound(),
+              Optional.of(Digests.hex(link.getDigest())),
+              Lineage.Updates.ALL,
+              RunVerifier.Options.DEFAULT_THREADS);
+      trained = replay.model();
+      view.validation().prove(replay.scores());
+      validated =
+          earlier.usesValidation()
+              ? view.validation().near(round.round())
+              : view.validation().newest();
     } catch (Violation e) {
       throw UserError.failed(
           e,

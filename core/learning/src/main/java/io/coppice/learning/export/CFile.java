@@ -59,9 +59,13 @@ public final class CFile {
   /**
    * @param int8 whether weights are rounded to 8 bits, with one scale per channel or neuron
    * @throws IllegalArgumentException if there is no C code for a layer, or a parameter is not a
-   *     number
+   *     number, or the model is a blend
    */
   public CFile(TrainedModel model, boolean int8) {
+    if (model.blend().isPresent()) {
+      throw new IllegalArgumentException(
+          "This model is a blend with a partner's own models, which have no C code; export the common.onnx beside it.");
+    }
     this.model = model;
     this.int8 = int8;
     this.parameters = model.mask().appliedTo(model.parameters());

@@ -44,7 +44,13 @@ public final class Predictions {
   /** For amounts, the bias must also be within this share of their total. */
   private static final double BIAS_OF_AMOUNTS = 0.2;
 
-  /** A harmless bias of a class's mean probability is half of its share, within these limits. */
+  /** Amounts may have refunds: negative values, up to this share of the total. */
+  private static final double MAX_REFUNDS = 0.1;
+
+  /**
+   * A harmless bias of a class's mean probability is half of its share. Among several classes it is
+   * at least this, because some rare one is always off.
+   */
   private static final double MIN_BIAS_OF_CLASS = 0.01;
 
   private static final double MAX_BIAS_OF_CLASS = 0.1;
@@ -59,8 +65,15 @@ public final class Predictions {
    * @param predicted the mean probability, or the mean number in its unit
    * @param actual the share of the class, or the mean of the true numbers
    * @param tolerance the difference that is harmless
+   * @param standardError of the difference; people count, not their samples
    */
-  public record Bias(int output, double predicted, double actual, double tolerance) {
+  public record Bias(
+      int output, double predicted, double actual, double tolerance, double standardError) {
+
+    /** Whether it exceeds its tolerance by more than chance explains. */
+    public boolean isClear() {
+      return size() > tolerance + CHANCE * standardError;
+    }
 
     /** Returns the absolute difference. */
     public double size() {
@@ -168,10 +181,10 @@ public final class Predictions {
   }
 
   /**
-   * Returns the biases that are clear: beyond their tolerance by more than chance explains. This is
-   * calibration in the large (Van Calster et al., 2019). People count, not their samples.
+   * Returns the biases that exceed their tolerance, perhaps by chance. This is calibration in the
+   * large (Van Calster et al., 2019).
    */
-  public List<Bias> clearBiases() {
+  public List<Bias> biases() {
     int[] labelled = labelled();
     long[] sources = inputs.sources();
     List<Bias> found = new ArrayList<>();
@@ -180,15 +193,16 @@ public final class Predictions {
       IntToDoubleFunction truth = i -> truth(i, c);
       double[] truths = IntStream.of(labelled).mapToDouble(truth).toArray();
       double actual = DoubleStream.of(truths).average().orElseThrow();
-      Bias bias = new Bias(c, meanValue(c), actual, harmlessBias(truths, actual));
+      double mean = meanValue(c);
       Map<Long, Double> residuals = new HashMap<>();
       for (int i : labelled) {
-        double residual = values[i][c] - truth(i, c) - (bias.predicted - actual);
+        double residual = values[i][c] - truth(i, c) - (mean - actual);
         residuals.merge(sources[i], residual, Double::sum);
       }
       double standardError =
           Math.sqrt(residuals.values().stream().mapToDouble(x -> x * x).sum()) / labelled.length;
-      if (bias.size() > bias.tolerance + CHANCE * standardError) {
+      Bias bias = new Bias(c, mean, actual, harmlessBias(truths, actual), standardError);
+      if (bias.size() > bias.tolerance) {
         found.add(bias);
       }
     }
@@ -199,30 +213,40 @@ public final class Predictions {
     if (inputs.target().isEmpty()) {
       return mean * truths.length < MIN_OF_CLASS - 0.5
           ? Double.POSITIVE_INFINITY
-          : Math.clamp(Math.min(mean, 1 - mean) / 2, MIN_BIAS_OF_CLASS, MAX_BIAS_OF_CLASS);
+          : Math.clamp(
+              Math.min(mean, 1 - mean) / 2,
+              inputs.classes() > 2 ? MIN_BIAS_OF_CLASS : 0,
+              MAX_BIAS_OF_CLASS);
     }
     double variance = DoubleStream.of(truths).map(x -> (x - mean) * (x - mean)).average().orElse(0);
     double ofNumbers = BIAS_OF_NUMBERS * Math.sqrt(variance);
-    return totalRatio().isPresent() ? Math.min(ofNumbers, BIAS_OF_AMOUNTS * mean) : ofNumbers;
+    double refunds = -DoubleStream.of(truths).filter(x -> x < 0).sum() / truths.length;
+    return refunds < MAX_REFUNDS * mean ? Math.min(ofNumbers, BIAS_OF_AMOUNTS * mean) : ofNumbers;
   }
 
   /**
-   * Returns a clear bias that exceeds another model's by more than its tolerance. A site that
-   * differs from the others shows the same bias under both models, so it passes.
+   * Returns a bias that exceeds another model's by more than its tolerance. A site that differs
+   * from the others shows the same bias under both models, so it passes.
+   *
+   * <p>The bias must be clear, or the models must be two tolerances apart. Few samples hardly show
+   * the true mean of skewed amounts, but they do show how far the models differ.
    *
    * @param other on the same data; it may lack the last classes
    */
   public Optional<Bias> biasBeyond(Predictions other) {
-    // Among many classes, some share is always off. A better Brier score outweighs that.
-    if (inputs.classes() > 2 && standardErrors(i -> brier(i) - other.brier(i)) < -CHANCE) {
-      return Optional.empty();
+    // Among many classes, a better Brier score outweighs a small bias.
+    boolean isSharper =
+        inputs.classes() > 2 && standardErrors(i -> brier(i) - other.brier(i)) < -CHANCE;
+    for (Bias bias : biases()) {
+      if (bias.output < other.values[0].length && !(isSharper && bias.size() < MAX_BIAS_OF_CLASS)) {
+        double theirs = other.meanValue(bias.output);
+        if (bias.size() - Math.abs(theirs - bias.actual) > bias.tolerance
+            && (bias.isClear() || Math.abs(bias.predicted - theirs) > 2 * bias.tolerance)) {
+          return Optional.of(bias);
+        }
+      }
     }
-    return clearBiases().stream()
-        .filter(bias -> bias.output < other.values[0].length)
-        .filter(
-            bias ->
-                bias.size() - Math.abs(other.meanValue(bias.output) - bias.actual) > bias.tolerance)
-        .findFirst();
+    return Optional.empty();
   }
 
   /** Whether this model is at least as far from the truth as in each of another one's biases. */

@@ -65,10 +65,11 @@ public final class ValidationCurve {
   /**
    * Replaces all reported scores of a run with noise by those of a verified replay.
    *
-   * @param proven by round, from the signed sums
+   * @param proven by round, from the signed sums. If the replay ended before the first one, the
+   *     reported scores stay, and stay marked
    */
   public void prove(Map<Integer, NoisyScore> proven) {
-    if (run.hasDifferentialPrivacy() && run.holdsOut()) {
+    if (run.hasDifferentialPrivacy() && run.holdsOut() && !proven.isEmpty()) {
       isProven = true;
       scores.clear();
       proven.forEach(

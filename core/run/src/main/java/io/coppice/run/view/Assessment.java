@@ -147,7 +147,7 @@ public record Assessment(Level level, String text) {
             before ->
                 new Assessment(
                     Level.DOUBTFUL,
-                    "The partners' validation error rose from %s to %s since the earlier run, so they keep their current models. A partner's labels or units may have changed. If the data are right, continue with '--from %s'."
+                    "The partners' validation error rose from %s, as reported for the earlier run, to %s, so they keep their current models. A partner's labels or units may have changed. If the data are right, continue with '--from %s'."
                         .formatted(
                             Figures.decimals(before, 3),
                             Figures.decimals(score.error(), 3),
@@ -160,7 +160,12 @@ public record Assessment(Level level, String text) {
         .filter(ValidationScore::isConclusive)
         .flatMap(found -> regression(run, found.forComparison()))
         .or(() -> uncalibrated(run))
-        .or(() -> score.filter(_ -> !isTested).map(found -> ofNoisyScore(run.validation(), found)));
+        .or(
+            () ->
+                score
+                    // Nothing proves a test score, so it cannot excuse a clearly bad validation.
+                    .filter(found -> !isTested || (found.isConclusive() && found.isClearlyAbove(1)))
+                    .map(found -> ofNoisyScore(run.validation(), found)));
   }
 
   private static Optional<Assessment> uncalibrated(RunView run) {

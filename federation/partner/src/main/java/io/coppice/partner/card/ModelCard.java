@@ -364,7 +364,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
                 ? ": %s on %s%s%s"
                     .formatted(
                         score,
-                        Figures.count(test().path("samples").asInt(), "test sample"),
+                        Figures.count(test().path("samples").asInt(), "test sample")
+                            + (test().has("unseen") ? "" : " (as reported)"),
                         test().path("choseRound").asBoolean()
                             ? ", which were also used to choose the round"
                             : "",

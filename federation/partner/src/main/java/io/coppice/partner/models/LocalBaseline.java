@@ -191,7 +191,7 @@ public final class LocalBaseline {
     float[] initial = Personalisation.initial(log, run);
     Dataset train = data.newest();
     Optional<Dataset> test = data.test(run, say);
-    new ModelChoice(new ModelStore(home), series, test.orElse(train), test.isPresent(), once)
+    new ModelChoice(new ModelStore(home), series, train, test.orElse(train), test.isPresent(), once)
         .offer(common, () -> adapt(run, common, initial, train, test));
   }
 

@@ -27,11 +27,17 @@ import java.util.stream.Stream;
 /**
  * Decides on a partner's data whether a run's model replaces the best one of its series.
  *
- * @param own the partner's test data, or else its training data; as they were read
- * @param isUnseen whether they are test data
+ * @param train the partner's training data, as they were read
+ * @param own its test data, or else its training data
+ * @param isUnseen whether {@code own} are test data
  */
 record ModelChoice(
-    ModelStore store, String series, Dataset own, boolean isUnseen, Consumer<Diagnostic> say) {
+    ModelStore store,
+    String series,
+    Dataset train,
+    Dataset own,
+    boolean isUnseen,
+    Consumer<Diagnostic> say) {
 
   /**
    * Training data favour a model that overfits. So only a larger loss on them overrules the run's
@@ -74,7 +80,11 @@ record ModelChoice(
               .map(_ -> "is clearly worse on the operator's test data");
     }
     if (objection.isEmpty() && canCompare) {
-      objection = judgeBias(common.model(), best);
+      objection = judgeBias(common, best);
+    }
+    // A blend can hide a bad common model, which the owner would still share or export.
+    if (objection.isEmpty() && canCompare && isUnseen) {
+      objection = best.filter(store::isAdapted).flatMap(name -> loss(common, name, false));
     }
     Optional<String> loss =
         objection.isEmpty() && canCompare
@@ -104,26 +114,30 @@ record ModelChoice(
             () ->
                 unless(
                     store.bestOf(series).equals(settled), "was not ready when you chose a model"));
-    if (adapted != null) {
-      boolean isBlend = adapted.model().blend().isPresent();
-      if (isBlend && !isUnseen) {
+    Optional<String> stored = Optional.ofNullable(adapted).flatMap(card -> add(name, card, common));
+    if (stored.isPresent()) {
+      settle(
+          stored.get(),
+          adapted.model().blend().isPresent() ? "blended" : "adapted",
+          objection.or(
+              () -> isUnseen ? best.flatMap(earlier -> loss(adapted, earlier, true)) : loss));
+    } else if (waits) {
+      settle(name, "common", objection.or(() -> loss));
+    }
+  }
+
+  /** Tests and stores an adapted model, and returns its name. After a failure, there is none. */
+  private Optional<String> add(String name, ModelCard adapted, ModelCard common) {
+    try {
+      if (adapted.model().blend().isPresent() && !isUnseen) {
         adapted.json().remove("own"); // its trees know the training rows by heart
       } else {
         test(adapted);
       }
-      // A blend can hide a bad common model, which the owner would still share or export.
-      Optional<String> worse =
-          isUnseen
-              ? best.filter(_ -> isBlend)
-                  .flatMap(earlier -> loss(common, earlier, false))
-                  .or(() -> best.flatMap(earlier -> loss(adapted, earlier, true)))
-              : loss;
-      settle(
-          store.addAdapted(name, adapted, common),
-          isBlend ? "blended" : "adapted",
-          objection.or(() -> worse));
-    } else if (waits) {
-      settle(name, "common", objection.or(() -> loss));
+      return Optional.of(store.addAdapted(name, adapted, common));
+    } catch (IOException | IllegalArgumentException | OutOfMemoryError e) {
+      say.accept(Diagnostic.info("The personalised model of %s cannot be stored: %s", name, e));
+      return Optional.empty();
     }
   }
 
@@ -254,14 +268,17 @@ record ModelChoice(
    * Objects to a model whose totals or probabilities are clearly further from the truth than those
    * of an earlier one. If there is no such model, a clear bias on a table only gets a warning.
    */
-  private Optional<String> judgeBias(TrainedModel offered, Optional<String> best) {
-    Predictions answers = new Predictions(offered, own);
-    List<Predictions.Bias> biases = answers.clearBiases();
+  private Optional<String> judgeBias(ModelCard card, Optional<String> best) {
+    TrainedModel offered = card.model();
+    // Training does not hide a bias, and only many samples show it.
+    Dataset samples = train.size() > own.size() ? train : own;
+    Predictions answers = new Predictions(offered, samples);
+    List<Predictions.Bias> biases = answers.biases();
     if (biases.isEmpty()) {
       return Optional.empty();
     }
     for (String name : best.map(this::rivals).orElse(List.of())) {
-      Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), own);
+      Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), samples);
       Optional<Predictions.Bias> beyond = answers.biasBeyond(earlier);
       if (beyond.isPresent()) {
         return Optional.of(
@@ -272,13 +289,19 @@ record ModelChoice(
         break; // the owner has accepted this much
       }
     }
-    if (!offered.data().columns().isEmpty()) {
+    Optional<Predictions.Bias> clear =
+        biases.stream().filter(Predictions.Bias::isClear).findFirst();
+    if (clear.isPresent() && !offered.data().columns().isEmpty()) {
+      card.warn(
+          Diagnostic.warning(
+              "biased-model",
+              "The common model's totals or probabilities are clearly biased on its owner's data."));
       say.accept(
           Diagnostic.warning(
               "biased-model",
               "The common model of %s is biased on your data: %s. Your site may differ from the others; if not, tell the operator.",
               offered.run(),
-              text(offered, biases.getFirst())));
+              text(offered, clear.get())));
     }
     return Optional.empty();
   }

@@ -3,6 +3,7 @@ package io.coppice.partner.models;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
@@ -15,11 +16,13 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -32,6 +35,9 @@ public record ModelStore(PartnerHome home) {
   private static final String COMMON = "common.onnx";
   static final String ADAPTED = ".adapted";
   private static final String SHARED = "share-path";
+
+  private static final Set<PosixFilePermission> READABLE =
+      PosixFilePermissions.fromString("rw-r--r--");
 
   /** A second line of that file, if the owner has agreed to share adapted models. */
   private static final String WITH_ADAPTED = "with adapted models";
@@ -259,7 +265,7 @@ public record ModelStore(PartnerHome home) {
    *
    * @param directory empty ends the copying
    * @param withAdapted whether the owner agrees to share adapted models, which can reveal its data.
-   *     Otherwise the copy is always the common model
+   *     Otherwise the copy is the common model, and its card has no scores on these data
    * @throws UserError if it is missing or cannot be written
    */
   public void shareIn(Optional<Path> directory, boolean withAdapted) {
@@ -292,16 +298,21 @@ public record ModelStore(PartnerHome home) {
       return Optional.empty();
     }
     try {
-      for (String ending : List.of("", ".card.json", ".card.html")) {
-        WholeFile.write(
-            directory.get().resolve(MODEL + ending),
-            part -> {
-              Files.copy(Path.of(model.get() + ending), part, StandardCopyOption.REPLACE_EXISTING);
-              Files.setPosixFilePermissions(part, PosixFilePermissions.fromString("rw-r--r--"));
-            });
+      Path copy = directory.get().resolve(MODEL);
+      ModelCard card = ModelCard.read(model.get()).with(Optional.empty());
+      if (!sharesAdapted()) {
+        card.json().remove(List.of("own", "joining"));
       }
+      WholeFile.write(
+          copy,
+          part -> {
+            Files.copy(model.get(), part, StandardCopyOption.REPLACE_EXISTING);
+            Files.setPosixFilePermissions(part, READABLE);
+          });
+      Files.setPosixFilePermissions(card.writeBeside(copy), READABLE);
+      Files.setPosixFilePermissions(Path.of(copy + ".card.json"), READABLE);
       return Optional.empty();
-    } catch (IOException e) {
+    } catch (IOException | DataFormatException e) {
       return Optional.of(
           "The shared model in %s is out of date: %s"
               .formatted(directory.get(), UserError.sentence(e)));

@@ -83,7 +83,7 @@ public record Personalisation(
   /** With fewer training rows, the held-out fifth is too small to weigh the members of a blend. */
   static final int MIN_BLENDED_ROWS = 100;
 
-  /** Of larger tables, a blend learns from a random sample. */
+  /** Of larger tables, a blend learns from a random sample, and is scored on one. */
   static final int MAX_BLENDED_ROWS = 20_000;
 
   /** Why no model was adapted. */
@@ -165,8 +165,12 @@ public record Personalisation(
     Datasets.Parts parts = holdOut(all);
     Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all);
     Blender.Blends scored = test.isPresent() ? found.onAll() : found.trial();
-    Tested tested = new Tested(test.map(preprocess).orElse(parts.test()), test.isPresent());
+    Tested tested =
+        new Tested(
+            test.map(preprocess).map(Personalisation::sample).orElse(parts.test()),
+            test.isPresent());
     Own alone = new Own(common.blended(found.onAll().alone()), common.blended(scored.alone()));
+    pause.run();
     if (rows.size() < MIN_BLENDED_ROWS) {
       return keep(common, alone, Skipped.FEW_ROWS, tested);
     }

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
@@ -44,6 +46,7 @@ class ModelChoiceTest {
   private Optional<TrainedModel> adapted = Optional.empty();
   private boolean hasTestData = true;
   private int rows = 200;
+  private int testRows = Integer.MAX_VALUE;
 
   private ModelStore store() {
     return new ModelStore(new PartnerHome("a", directory));
@@ -92,10 +95,12 @@ class ModelChoiceTest {
             IntStream.range(0, rows)
                 .mapToObj(x -> x + "," + labels.apply(x))
                 .collect(Collectors.joining("\n", "x,label\n", "\n")));
+    Dataset all = Datasets.open(file, Split.TEST);
     return new ModelChoice(
         store(),
         series,
-        Datasets.open(file, Split.TEST),
+        all,
+        all.where(i -> i < testRows),
         hasTestData,
         note -> told.add(note.toString()));
   }
@@ -413,7 +418,23 @@ class ModelChoiceTest {
 
     assertThat(offer(costs("s1", 41))).isEqualTo("s1");
     assertThat(told.getFirst()).startsWith("Warning: The common model of s1 is biased");
+    assertThat(ModelCard.read(store().file("s1")).warnings())
+        .extracting(Diagnostic::code)
+        .contains("biased-model");
     assertThat(offer(costs("s2", 115))).isEqualTo("s2");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1500, 20, 0", "60, 60, 0", "1500, 1500, -50"})
+  void neitherFewRowsNorARefundHideABias(int all, int tested, double refund) throws IOException {
+    useCosts();
+    IntFunction<String> costs = labels;
+    labels = x -> x == 1 ? String.valueOf(refund) : costs.apply(x);
+    rows = all;
+    testRows = tested;
+    offer(costs("s1", 96));
+
+    assertThat(offer(costs("s2", 41))).isEqualTo("s1");
   }
 
   @Test
@@ -457,6 +478,7 @@ class ModelChoiceTest {
     Path copy = shared.resolve("model.onnx");
     assertThat(copy).hasSameBinaryContentAs(store().file(agrees ? "s1.adapted" : "s1"));
     assertThat(ModelCard.read(copy).json().has("adapted")).isEqualTo(agrees);
+    assertThat(ModelCard.read(copy).json().has("own")).isEqualTo(agrees);
   }
 
   @Test
