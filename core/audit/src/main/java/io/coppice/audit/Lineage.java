@@ -231,18 +231,6 @@ public final class Lineage {
   }
 
   /**
-   * The model after a round, from the signed updates. The operator could forge a checkpoint.
-   *
-   * @throws Violation if a record is wrong or missing
-   */
-  public static RunModel model(
-      EvidenceSource source, RunDefinition run, EarlierRound round, int threads)
-      throws InterruptedException {
-    Optional<String> seal = Optional.of(Digests.hex(round.getDigest()));
-    return replay(source, run, round.getRound(), seal, Updates.ALL, threads).model();
-  }
-
-  /**
    * Recomputes the model after a round. Round -1 gives the model that the run began with.
    *
    * @param seal a digest that the ledger must reach by then, if one is known
