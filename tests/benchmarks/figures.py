@@ -40,15 +40,14 @@ PHOTO_SITES = 10
 DIRICHLET = 0.5
 THEMES = {
     "light": {"text": "#1f2328", "alone": "#8c959f", "noise": "#bf8700", "together": "#2d7d46",
-              "pooled": "#7aa5d6", "own blend": "#57606a"},
+              "pooled": "#7aa5d6"},
     "dark": {"text": "#e6edf3", "alone": "#7d8590", "noise": "#e3b341", "together": "#56c271",
-             "pooled": "#4f7cb0", "own blend": "#adbac7"},
+             "pooled": "#4f7cb0"},
 }
 LEGEND = {
     "alone": "each site alone",
-    "own blend": "its own blend, without the common model",
-    "noise": "the kept model, with differential privacy",
-    "together": "the kept model, without noise",
+    "together": "together, without noise",
+    "noise": "together, with differential privacy",
     "pooled": "all data pooled",
 }
 RACERS = {  # each with its title and colour
@@ -192,18 +191,17 @@ def table(source, results, seeds):
     kept = pd.DataFrame(run["sites"][LARGE]["keptBySite"] for run in runs["noise"]).astype(float)
     gains = (kept.mean() - pd.Series(peers["sites"])).dropna()
     return f"{source.name}, {first['metric']}", {
-        "alone": peers["alone"], "own blend": blend("noise", LARGE, "alone"),
-        "common, noise": noisy.score, "noise": blend("noise", LARGE, "kept"),
-        "common": plain.score, "together": blend("together", LARGE, "kept"),
-        "pooled": peers["pooled"], "small, own blend": blend("noise", SMALL, "alone"),
-        "small, noise": blend("noise", SMALL, "kept"),
+        "alone": peers["alone"], "together": plain.score, "noise": noisy.score,
+        "own blend": blend("noise", LARGE, "alone"), "kept": blend("noise", LARGE, "kept"),
+        "kept, no noise": blend("together", LARGE, "kept"), "pooled": peers["pooled"],
+        "own blend, small": blend("noise", SMALL, "alone"), "kept, small": blend("noise", SMALL, "kept"),
         "sites": len(gains), "losing sites": (gains < -TIE).sum(), "width": plain.width,
         "upload, MB": plain.uploadBytes / 1e6, "file, kB": plain.fileBytes / 1e3}
 
 
 def losses(scores):
-    """Names the tables on which the sites score clearly higher alone."""
-    lost = {kind: scores.index[scores[kind] < scores.alone - TIE] for kind in ("together", "noise")}
+    """Names the tables on which the sites score higher alone."""
+    lost = {kind: scores.index[scores[kind] < scores.alone] for kind in ("together", "noise")}
     return "".join(
         f"* {LEGEND[kind]}: loses {len(names)} of {len(scores)} ({'; '.join(names)})\n"
         for kind, names in lost.items())
@@ -331,14 +329,13 @@ def draw(scores, colours, file):
     gains = scores[list(LEGEND)].sub(scores.alone, axis=0).sort_values("together", ascending=False)
     axes.axvline(0, color=colours["alone"], label=LEGEND["alone"])
     for kind, style in (
-            ("own blend", {"marker": "x", "markersize": 7}),
             ("together", {"marker": "o", "markersize": 9}),
             ("noise", {"marker": "D", "markersize": 6}),
             ("pooled", {"marker": "|", "markersize": 14, "markeredgewidth": 2.5})):
         axes.plot(
             gains[kind], gains.index, linestyle="", color=colours[kind], label=LEGEND[kind], **style)
     axes.set_xlabel("test score, minus that of the sites alone; left of the line, alone is better")
-    figure.legend(loc="outside upper center", ncols=3, frameon=False, handletextpad=0.4)
+    figure.legend(loc="outside upper center", ncols=4, frameon=False, handletextpad=0.4)
     save(figure, file)
 
 
