@@ -92,7 +92,8 @@ record ModelChoice(
             : Optional.empty();
     String name = store.add(series, common);
     // Training data cannot show whether it beats an adapted model, so that one serves meanwhile.
-    boolean waits = canCompare && !isUnseen && best.filter(store::isAdapted).isPresent();
+    boolean waits =
+        canCompare && objection.isEmpty() && !isUnseen && best.filter(store::isAdapted).isPresent();
     if (waits) {
       say.accept(
           Diagnostic.info(
