@@ -204,7 +204,8 @@ public final class AgentProgram extends Program {
   }
 
   @Override
-  protected Service start(EventLog log, MeterRegistry meters) {
+  protected Service start(EventLog given, MeterRegistry meters) {
+    EventLog log = given.sharingLedger();
     SharedDevice device = SharedDevice.forOneAgent();
     AgentService agent =
         new AgentService(log, identity, runs, Workload.of(own), device, speed, meters);

@@ -17,6 +17,8 @@ import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.SharedLedger;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.model.FoldedRound;
@@ -55,6 +57,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.atomic.LongAdder;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -88,6 +91,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
   }
 
   private final EventLog log;
+
+  /** For the follower, which counts its own bytes. */
+  private final EventLog followed;
+
   private final RunDefinition run;
   private final AgentIdentity identity;
   private final Workload workload;
@@ -139,6 +146,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
   /** The newest round, if it was not to be evaluated; an early end can make it the last one. */
   private FoldedRound unevaluated;
 
+  /** What the agent has read besides its follower, such as weights to verify. */
+  private final LongAdder otherBytesRead = new LongAdder();
+
+  private long bytesUpReported;
   private long bytesDownReported;
 
   /** Bytes that the link has carried. */
@@ -158,7 +169,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {
-    this.log = log;
+    this.log = log.observedBy(this::count);
+    this.followed = log;
     this.run = run;
     this.identity = identity;
     this.workload = workload;
@@ -247,7 +259,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     try (TransactionalWriter openWriter =
             new TransactionalWriter(
                 log.cluster(), transactionalId(), run.id(), UploadTime.of(run, link));
-        SharedFollower openFollower = device.follow(log, run, new Watcher());
+        SharedFollower openFollower = device.follow(followed, run, new Watcher());
         ClientWork openWork = data.work()) {
       writer = openWriter;
       follower = openFollower;
@@ -375,9 +387,18 @@ public final class EdgeAgent extends RestartingWorker.Work {
     awaitLink();
   }
 
+  /** The ledger is downloaded only once, and the follower counts it. */
+  private void count(LogReader.Entry entry) {
+    otherBytesRead.add(SharedLedger.TOPICS.contains(entry.topic()) ? 0 : entry.traffic());
+  }
+
+  private long bytesRead() {
+    return follower.bytesRead() + otherBytesRead.sum();
+  }
+
   /** Waits until the link would have carried all that was sent and read. */
   private void awaitLink() throws InterruptedException {
-    long all = writer.bytesWritten() + follower.bytesRead() + follower.ledgerBytesRead();
+    long all = writer.bytesWritten() + bytesRead();
     link.carry(all - carried, () -> stopped);
     carried = all;
   }
@@ -564,12 +585,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
     }
     decision.enforce();
     UpdateRecords records = records(update);
-    long before = writer.bytesWritten();
     writer.beginUpdate(update.round(), () -> stopped);
     records.send(writer, log.serdes());
-    long bytesUp = writer.bytesWritten() - before;
-    long bytesDown = follower.bytesRead() - bytesDownReported;
-    bytesDownReported = follower.bytesRead();
+    long bytesUp = writer.bytesWritten() - bytesUpReported;
+    long bytesDown = bytesRead() - bytesDownReported;
     writer.sendMetric(
         log.serdes(),
         AgentRound.newBuilder()
@@ -584,6 +603,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
       return; // the update has not arrived; closing the writer aborts it
     }
     writer.commit();
+    bytesUpReported += bytesUp;
+    bytesDownReported += bytesDown;
     metrics.submitted(bytesUp, bytesDown, update.round());
     if (!run.isPrivate()) {
       metrics.trained(update.trainSeconds(), update.trainLoss());

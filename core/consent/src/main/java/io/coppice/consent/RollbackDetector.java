@@ -7,6 +7,7 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
+import io.coppice.run.log.SharedLedger;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.schemas.ClusterConfig;
@@ -202,7 +203,8 @@ public final class RollbackDetector implements AutoCloseable {
       seals.put(words[0], words.length > 1 ? words[1] : "damaged");
     }
     lost.addAll(seals.keySet());
-    LogReader fresh = new LogReader(log.cluster().forFollowing());
+    log.ledger().ifPresent(SharedLedger::forget); // the seals must be in the log, not in memory
+    LogReader fresh = log.follower();
     fresh.followFromStart(Topic.ROUNDS);
     reader = fresh;
   }

@@ -189,7 +189,7 @@ public abstract class RunService implements Service {
 
     @Override
     public void run() {
-      try (LogReader reader = new LogReader(log.cluster().forFollowing())) {
+      try (LogReader reader = log.follower()) {
         int partitions = reader.partitions(Topic.RUNS);
         reader.followFromStart(Topic.RUNS);
         while (!stopped) {

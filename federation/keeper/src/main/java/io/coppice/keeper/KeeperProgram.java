@@ -99,7 +99,8 @@ public final class KeeperProgram extends Program {
   }
 
   @Override
-  protected Service start(EventLog log, MeterRegistry meters) {
+  protected Service start(EventLog given, MeterRegistry meters) {
+    EventLog log = given.sharingLedger();
     KeeperService keeper = new KeeperService(log, identity, directory, meters);
     return RollbackDetector.guard(keeper, identity.consent(), log);
   }

@@ -317,7 +317,7 @@ public final class PartnerNode implements AutoCloseable {
     Invitation invitation = given.invitation;
     Membership member = home.member(invitation, given.proxy);
     connection = () -> home.connect(invitation, member);
-    log = connect();
+    log = connect().sharingLedger();
     tellTerms(Set.of(), data);
     questions = new Questions(home, log, given.approver, this::mention);
     questions.askFirst(given.allowsOpenRuns, trainer.isPresent());

@@ -12,7 +12,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;
 import io.micrometer.core.instrument.Counter;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -125,12 +124,7 @@ final class Reads implements AutoCloseable {
     Duration wait =
         fetched.next().isEmpty() ? Collections.min(List.of(atMost, OLD_RECORDS)) : Duration.ZERO;
     Fetched newest = tail.read(held, wait).orElse(NOTHING);
-    List<Entry> entries = new ArrayList<>(fetched.entries());
-    entries.addAll(newest.entries());
-    Map<Place, Long> next = new HashMap<>(from);
-    next.putAll(fetched.next());
-    next.putAll(newest.next());
-    return new Fetched(entries, next, fetched.lag() + newest.lag());
+    return new Fetched(List.of(), from, 0).plus(fetched).plus(newest);
   }
 
   private static Fetched fetchWhatIsThere(RecordSource reader, Map<Place, Long> from) {

@@ -6,10 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.model.Checkpoints;
+import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import io.coppice.schemas.Participation;
+import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -92,6 +96,49 @@ class SharedFollowerTest {
       }
     }
     cluster.finish(run);
+  }
+
+  @Test
+  void readsOnlyTheNewestCheckpoint(LocalCluster cluster) throws Exception {
+    RunDefinition run = finishWithCheckpoints(cluster, "checkpoints");
+    List<String> keys = new ArrayList<>();
+    EventLog log =
+        cluster
+            .kafka()
+            .observedBy(
+                entry -> {
+                  if (entry.topic() == Topic.CHECKPOINTS) {
+                    keys.add(entry.key());
+                  }
+                });
+    assertThat(startOf(log, run)).isEqualTo(3);
+    assertThat(keys).hasSizeGreaterThan(1).doesNotHaveDuplicates();
+
+    finishWithCheckpoints(cluster, "later-checkpoints");
+    assertThat(startOf(log, run)).as("after the checkpoints of another run").isEqualTo(3);
+  }
+
+  private static RunDefinition finishWithCheckpoints(LocalCluster cluster, String id)
+      throws InterruptedException {
+    Participation one = new Participation(1, 1, Definitions.NO_DEADLINE, null);
+    RunDefinition run = cluster.define(TestRuns.tiny(id, 3, one).setCheckpointEvery(1).build());
+    cluster.startAgent(run, "agent-0");
+    cluster.finish(run);
+    cluster.await(
+        "the last checkpoint is there",
+        () ->
+            Checkpoints.newest(cluster.kafka(), run).filter(last -> last.round() == 3).isPresent());
+    return run;
+  }
+
+  /** The round of the checkpoint that a new follower starts from. */
+  private static int startOf(EventLog log, RunDefinition run) {
+    try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, new Told())) {
+      while (!follower.isCaughtUp()) {
+        follower.poll(POLL);
+      }
+      return follower.newestCheckpointRound();
+    }
   }
 
   /** The model after the last round. */

@@ -41,17 +41,58 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
 
-/** A cluster's log: finds runs and what they hold, and writes definitions and commands. */
-public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
+/**
+ * A cluster's log: finds runs and what they hold, and writes definitions and commands.
+ *
+ * @param ledger what its readers share; empty if each one fetches for itself
+ * @param observer sees every record that its readers return
+ */
+public record EventLog(
+    ClusterConfig cluster,
+    LogSerdes serdes,
+    Optional<SharedLedger> ledger,
+    Consumer<Entry> observer) {
 
   /** The longest transaction that brokers allow by default. Only a model's upload asks for it. */
   private static final Duration MAX_UPLOAD_TIME = Duration.ofMinutes(15);
 
   private static final Duration POLL = Duration.ofMillis(200);
 
+  public EventLog(ClusterConfig cluster, LogSerdes serdes) {
+    this(cluster, serdes, Optional.empty(), _ -> {});
+  }
+
   /** A cluster's log, with schemas from its registry. */
   public static EventLog of(ClusterConfig cluster) {
     return new EventLog(cluster, new LogSerdes(Transport.of(cluster).registry()));
+  }
+
+  /** Returns a copy whose readers download each definition and ledger entry only once. */
+  public EventLog sharingLedger() {
+    return new EventLog(cluster, serdes, Optional.of(new SharedLedger(cluster)), observer);
+  }
+
+  /** Returns a copy whose readers also show their records to a further observer. */
+  public EventLog observedBy(Consumer<Entry> further) {
+    return new EventLog(cluster, serdes, ledger, observer.andThen(further));
+  }
+
+  /** A reader that may leave out the records of other runs. */
+  public LogReader reader(String runId) {
+    return reader(Transport.of(cluster).source(runId));
+  }
+
+  /** A reader that stays at the end of the log; see {@link ClusterConfig#forFollowing}. */
+  public LogReader follower() {
+    return reader(Transport.of(cluster.forFollowing()).source());
+  }
+
+  private LogReader reader() {
+    return reader(Transport.of(cluster).source());
+  }
+
+  private LogReader reader(RecordSource own) {
+    return new LogReader(ledger.map(shared -> shared.around(own)).orElse(own), observer);
   }
 
   /** Passes on all records up to the end that the log had when the reader started. */
@@ -69,7 +110,7 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
    *     agree
    */
   public void read(RunDefinition run, Topic topic, long since, Consumer<Entry> action) {
-    try (LogReader reader = new LogReader(cluster, run.id())) {
+    try (LogReader reader = reader(run.id())) {
       reader.followSince(
           List.of(topic),
           LogKeys.runPartition(run.id(), reader.partitions(topic)),
@@ -131,7 +172,7 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
    */
   public List<RunDefinition> runs(IgnoredRecord.Listener ignored) {
     Map<String, RunDefinition> runs = new HashMap<>();
-    try (LogReader reader = new LogReader(cluster)) {
+    try (LogReader reader = reader()) {
       int partitions = reader.partitions(Topic.RUNS);
       reader.followFromStart(Topic.RUNS);
       readToEnd(
@@ -302,7 +343,7 @@ public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
   public List<RunState> states(List<RunDefinition> runs) {
     Map<String, RunRecords> records = new LinkedHashMap<>();
     runs.forEach(run -> records.put(run.id(), new RunRecords(serdes, run, ignored -> {})));
-    try (LogReader reader = new LogReader(cluster)) {
+    try (LogReader reader = reader()) {
       runs.stream()
           .mapToLong(RunDefinition::searchedSince)
           .min()

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -38,9 +39,15 @@ public final class LogReader implements AutoCloseable {
     public int bytes() {
       return value == null ? 0 : value.length;
     }
+
+    /** The length of key and value, which is what reports count as traffic. */
+    public int traffic() {
+      return bytes() + (key == null ? 0 : key.length());
+    }
   }
 
   private final RecordSource source;
+  private final Consumer<Entry> observer;
 
   /** Offset of the next record of each followed partition. */
   private final Map<Place, Long> positions = new HashMap<>();
@@ -52,12 +59,17 @@ public final class LogReader implements AutoCloseable {
   private long lag;
 
   public LogReader(ClusterConfig cluster) {
-    this.source = Transport.of(cluster).source();
+    this(Transport.of(cluster).source(), _ -> {});
   }
 
   /** A reader that may leave out the records of other runs. */
   public LogReader(ClusterConfig cluster, String runId) {
-    this.source = Transport.of(cluster).source(runId);
+    this(Transport.of(cluster).source(runId), _ -> {});
+  }
+
+  LogReader(RecordSource source, Consumer<Entry> observer) {
+    this.source = source;
+    this.observer = observer;
   }
 
   /** Number of partitions of a topic; 0 if the log has no such topic. */
@@ -111,6 +123,23 @@ public final class LogReader implements AutoCloseable {
   public void followNewest(Topic topic, long timestamp) {
     var places = IntStream.range(0, partitions(topic)).mapToObj(p -> new Place(topic, p));
     follow(source.newest(places.toList(), timestamp));
+  }
+
+  /**
+   * Skips all of a followed topic but its last transaction, if that has the expected size.
+   *
+   * @param records of that transaction, by partition
+   * @return whether anything was skipped
+   */
+  public boolean skipToLast(Topic topic, int[] records) {
+    boolean hasSkipped = false;
+    for (int p = 0; p < records.length; p++) {
+      Place place = new Place(topic, p);
+      long start = ends.get(place) - records[p] - 1; // the commit takes an offset, too
+      hasSkipped |= start > positions.get(place);
+      positions.merge(place, start, Math::max);
+    }
+    return hasSkipped;
   }
 
   private void follow(Stream<Place> places, long timestamp) {
@@ -186,6 +215,7 @@ public final class LogReader implements AutoCloseable {
     RecordSource.Fetched fetched = source.fetch(from, atMost);
     positions.putAll(fetched.next());
     lag = fetched.lag();
+    fetched.entries().forEach(observer);
     return fetched.entries();
   }
 

@@ -83,7 +83,7 @@ public final class LogTail {
   }
 
   private final Window updates = new Window(UPDATE_BYTES);
-  private final Window others = new Window(MEMORY_BYTES);
+  private final Window others;
 
   /** Who waits for which partitions. There may be a thousand, so only those concerned wake up. */
   private final Map<CountDownLatch, Set<Place>> waiting = new ConcurrentHashMap<>();
@@ -92,7 +92,18 @@ public final class LogTail {
    * @param ends where the partitions end now
    */
   public LogTail(Map<Place, Long> ends) {
-    ends.forEach((place, end) -> parts.put(place, new Part(end)));
+    this(MEMORY_BYTES);
+    extend(ends);
+  }
+
+  /** A tail that has no partitions yet. */
+  LogTail(long memoryBytes) {
+    others = new Window(memoryBytes);
+  }
+
+  /** Adds the partitions that it lacks, from these offsets on. */
+  synchronized void extend(Map<Place, Long> from) {
+    from.forEach((place, offset) -> parts.computeIfAbsent(place, _ -> new Part(offset)));
   }
 
   /** An empty tail at the end of all topics, except the aggregator's internal ones. */

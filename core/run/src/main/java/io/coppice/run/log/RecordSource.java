@@ -4,8 +4,10 @@ import io.coppice.run.log.LogReader.Entry;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Reads committed records of a log, wherever it is. Keeps no positions. Used by one thread. */
 public interface RecordSource extends AutoCloseable {
@@ -21,7 +23,16 @@ public interface RecordSource extends AutoCloseable {
    * @param next for each partition that was asked for, the offset to continue from
    * @param lag records that are still to be read in these partitions
    */
-  record Fetched(List<Entry> entries, Map<Place, Long> next, long lag) {}
+  record Fetched(List<Entry> entries, Map<Place, Long> next, long lag) {
+
+    /** Adds what was fetched from other partitions, or later. */
+    public Fetched plus(Fetched more) {
+      Map<Place, Long> both = new HashMap<>(next);
+      both.putAll(more.next);
+      return new Fetched(
+          Stream.concat(entries.stream(), more.entries.stream()).toList(), both, lag + more.lag);
+    }
+  }
 
   /** Number of partitions of a topic; 0 if the log has no such topic. */
   int partitions(Topic topic);

@@ -100,7 +100,7 @@ public final class TransactionalWriter implements AutoCloseable {
   private <T extends SpecificRecord> void send(
       Topic topic, int partition, RecordSerde<T> serde, String key, T record) {
     byte[] value = serde.serialize(cluster.name(topic), record);
-    bytesWritten += value.length;
+    bytesWritten += key.length() + value.length;
     sink.send(new Place(topic, partition), key, value);
   }
 
@@ -114,7 +114,7 @@ public final class TransactionalWriter implements AutoCloseable {
     return sink.commit();
   }
 
-  /** Bytes of all records written so far. */
+  /** Bytes of all keys and values written so far. */
   public long bytesWritten() {
     return bytesWritten;
   }

@@ -75,7 +75,7 @@ public final class Checkpoints {
   /** The newest complete checkpoint in one of the topics that have any. */
   static Optional<Checkpoint> newest(EventLog log, RunDefinition run, Topic topic) {
     Collector found = new Collector();
-    try (LogReader reader = new LogReader(log.cluster(), run.id())) {
+    try (LogReader reader = log.reader(run.id())) {
       RunRecords records =
           new RunRecords(log.serdes(), run, reader.partitions(Topic.AGGREGATES), new IgnoredLog());
       reader.followSince(List.of(topic), run.searchedSince());

@@ -79,7 +79,9 @@ public final class RunFollower implements AutoCloseable {
   private Checkpoints.Collector checkpoints = new Checkpoints.Collector(this::isMaskKnown);
   private int newestCheckpointRound = Integer.MIN_VALUE;
   private long bytesRead;
-  private long ledgerBytesRead;
+
+  /** Whether older checkpoints were left unread, in the hope that the last one is this run's. */
+  private boolean hasSkippedCheckpoints;
 
   /**
    * Follows from the newest checkpoint. A run that only sums is followed from its start, because
@@ -113,7 +115,7 @@ public final class RunFollower implements AutoCloseable {
     this.run = run;
     this.listener = listener;
     this.detail = detail;
-    this.reader = new LogReader(log.cluster(), run.id());
+    this.reader = log.reader(run.id());
     this.ignored = new IgnoredLog(listener::ignored);
     int shardPartitions = reader.partitions(Topic.AGGREGATES);
     this.records = new RunRecords(log.serdes(), run, shardPartitions, ignored);
@@ -124,7 +126,20 @@ public final class RunFollower implements AutoCloseable {
     reader.followSince(List.of(Topic.ROUNDS, Topic.MASKS), runPartition, since);
     if (start == Start.NEWEST_CHECKPOINT) {
       reader.followNewest(Topic.CHECKPOINTS, since);
+      // A relay lists keys without their values. Brokers cannot, so the offsets must be guessed.
+      hasSkippedCheckpoints =
+          !log.cluster().isRelayed()
+              && reader.skipToLast(Topic.CHECKPOINTS, checkpointShards(shardPartitions));
     }
+  }
+
+  /** How many records a checkpoint has in each partition. */
+  private int[] checkpointShards(int partitions) {
+    int[] records = new int[partitions];
+    for (int shard = 0; shard < run.shards().count(run.checkpointValues(1)); shard++) {
+      records[run.partitionOf(shard, partitions)]++;
+    }
+    return records;
   }
 
   public ModelFold fold() {
@@ -152,14 +167,9 @@ public final class RunFollower implements AutoCloseable {
     return aggregatePositions.stream().map(p -> p.from(fold.nextRound())).toList();
   }
 
-  /** Bytes of aggregates, masks and checkpoints that were read for this run. */
+  /** Bytes of all records of this run that were read, with their keys. */
   public long bytesRead() {
     return bytesRead;
-  }
-
-  /** Bytes of the ledger that were read for this run. */
-  public long ledgerBytesRead() {
-    return ledgerBytesRead;
   }
 
   /**
@@ -184,13 +194,19 @@ public final class RunFollower implements AutoCloseable {
   public void poll(Duration atMost) {
     for (Entry entry : reader.poll(atMost)) {
       if (LogKeys.isOfRun(entry.key(), run.id())) {
+        bytesRead += entry.traffic();
         take(entry);
       }
     }
     if (!fold.hasModel()) {
       checkpoints.latestId().ifPresent(id -> fold.forgetBefore(id.round(), id.maskVersion()));
       if (reader.hasReachedEnd(Topic.CHECKPOINTS) && reader.hasReachedEnd(Topic.MASKS)) {
-        startPoint().ifPresent(this::startFrom);
+        if (hasSkippedCheckpoints && checkpoints.latestId().isEmpty()) {
+          hasSkippedCheckpoints = false; // another run has written since, or a writer has crashed
+          reader.followNewest(Topic.CHECKPOINTS, run.searchedSince());
+        } else {
+          startPoint().ifPresent(this::startFrom);
+        }
       }
     }
     if (fold.hasEnded()) {
@@ -201,32 +217,23 @@ public final class RunFollower implements AutoCloseable {
 
   private void take(Entry entry) {
     switch (entry.topic()) {
-      case ROUNDS -> {
-        ledgerBytesRead += entry.bytes();
-        records.ledger(entry).ifPresent(this::takeLedger);
-      }
-      case MASKS -> {
-        bytesRead += entry.bytes();
-        records
-            .mask(entry)
-            .ifPresent(
-                published -> {
-                  listener.maskPublished(published);
-                  fold.onMask(published);
-                });
-      }
+      case ROUNDS -> records.ledger(entry).ifPresent(this::takeLedger);
+      case MASKS ->
+          records
+              .mask(entry)
+              .ifPresent(
+                  published -> {
+                    listener.maskPublished(published);
+                    fold.onMask(published);
+                  });
       case SUBMISSIONS -> records.submission(entry).ifPresent(fold::onSubmission);
-      case CHECKPOINTS -> {
-        bytesRead += entry.bytes();
-        records
-            .checkpoint(entry)
-            .filter(shard -> !checkpoints.add(shard))
-            .ifPresent(shard -> ignored.ignored(otherCheckpoint(entry, shard)));
-      }
-      case AGGREGATES, IMPORTANCE -> {
-        bytesRead += entry.bytes();
-        records.aggregate(entry).ifPresent(shard -> takeAggregate(entry, shard));
-      }
+      case CHECKPOINTS ->
+          records
+              .checkpoint(entry)
+              .filter(shard -> !checkpoints.add(shard))
+              .ifPresent(shard -> ignored.ignored(otherCheckpoint(entry, shard)));
+      case AGGREGATES, IMPORTANCE ->
+          records.aggregate(entry).ifPresent(shard -> takeAggregate(entry, shard));
       default -> throw new IllegalStateException("not followed: " + entry.topic());
     }
   }
@@ -276,8 +283,8 @@ public final class RunFollower implements AutoCloseable {
    */
   private Optional<Checkpoints.Checkpoint> initialModel() {
     List<Long> beginnings = Collections.nCopies(reader.partitions(Topic.AGGREGATES), 0L);
-    return Optional.of(
-        new Checkpoints.Checkpoint(run.firstRound(), 0, InitialModel.of(log, run), beginnings));
+    float[] values = InitialModel.of(log.observedBy(entry -> bytesRead += entry.traffic()), run);
+    return Optional.of(new Checkpoints.Checkpoint(run.firstRound(), 0, values, beginnings));
   }
 
   private void startFrom(Checkpoints.Checkpoint checkpoint) {

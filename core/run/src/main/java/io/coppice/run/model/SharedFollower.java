@@ -56,7 +56,6 @@ public final class SharedFollower implements AutoCloseable {
     private final List<Consumer<Listener>> events = new ArrayList<>();
     private Optional<RunModel> model = Optional.empty();
     private long bytesRead;
-    private long ledgerBytesRead;
     private boolean caughtUp;
     private volatile News next;
   }
@@ -128,7 +127,6 @@ public final class SharedFollower implements AutoCloseable {
       follower.poll(atMost);
       lag = follower.lag();
       coming.bytesRead = follower.bytesRead();
-      coming.ledgerBytesRead = follower.ledgerBytesRead();
       coming.caughtUp = follower.isCaughtUp();
       coming.model =
           follower.fold().hasModel() ? Optional.of(follower.fold().model()) : Optional.empty();
@@ -208,11 +206,6 @@ public final class SharedFollower implements AutoCloseable {
   /** Like {@link RunFollower#bytesRead}, for the taken records. */
   public long bytesRead() {
     return last.bytesRead;
-  }
-
-  /** Like {@link RunFollower#ledgerBytesRead}, for the taken records. */
-  public long ledgerBytesRead() {
-    return last.ledgerBytesRead;
   }
 
   /** Records that are still to be read. */

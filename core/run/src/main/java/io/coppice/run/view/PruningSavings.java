@@ -75,7 +75,8 @@ public record PruningSavings(List<Row> rows, String note) {
         model.filter(one -> !UnitPruning.isCut(one.architecture(), one.mask())).isPresent();
     return new PruningSavings(
         rows,
-        "Unpruned figures are calculated for the same rounds and quantisation. "
+        "Traffic counts updates, sums and masks, without the ledger and checkpoints. "
+            + "Unpruned figures are calculated for the same rounds and quantisation. "
             + (hasZeros
                 ? "Only Coppice skips single pruned weights; other runtimes multiply the zeros. "
                 : "")

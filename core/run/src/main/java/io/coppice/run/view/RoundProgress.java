@@ -10,8 +10,8 @@ import java.util.Optional;
  * @param rejected number of rejected updates
  * @param verdict on the model after the round; empty if there is none yet
  * @param mask the next mask
- * @param bytesUp bytes that all agents sent
- * @param bytesDown bytes that all agents read
+ * @param bytesUp bytes of the records that all agents sent since their previous updates
+ * @param bytesDown the same for those that they read. Neither counts keepers or network protocols
  * @param seconds time since the previous round closed, without time in which the run was stopped or
  *     all agents were gone
  * @param estimatedSeconds estimate by the current cost model, under the next mask

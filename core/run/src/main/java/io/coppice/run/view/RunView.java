@@ -165,7 +165,7 @@ public final class RunView implements AutoCloseable {
 
   /** Views one run from its start. */
   public RunView(EventLog log, RunDefinition run) {
-    this(log.serdes(), run, new LogReader(log.cluster(), run.id()), log::runs);
+    this(log.serdes(), run, log.reader(run.id()), log::runs);
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     reader.followSince(TOPICS, partition, run.searchedSince());
   }
