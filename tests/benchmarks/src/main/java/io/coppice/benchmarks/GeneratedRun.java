@@ -46,12 +46,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /** Plays all agents and keepers of a run. Their updates are signed, but nobody has trained them. */
 final class GeneratedRun implements AutoCloseable {
 
-  private final KeyPair key = Signatures.newKeyPair();
+  private final KeyPair key;
   private final Map<String, RunKeys> keepers = new HashMap<>();
   private final Map<String, KeeperKeys> published = new HashMap<>();
   private final Map<String, Blinding> blindings = new HashMap<>();
@@ -65,6 +66,16 @@ final class GeneratedRun implements AutoCloseable {
 
   /** Defines the run, and lets everybody join. */
   GeneratedRun(EventLog log, String id, Overrides given) throws InterruptedException {
+    this(log, id, given, Signatures.newKeyPair(), Set.of());
+  }
+
+  /**
+   * @param key of all agents and keepers
+   * @param real those that the caller starts, and that are not played here
+   */
+  GeneratedRun(EventLog log, String id, Overrides given, KeyPair key, Set<String> real)
+      throws InterruptedException {
+    this.key = key;
     serdes = log.serdes();
     run =
         define(
@@ -75,7 +86,11 @@ final class GeneratedRun implements AutoCloseable {
                 : given);
     basis = basis(run);
     int count = run.definition().getParticipation().getExpectedAgents();
-    agents = IntStream.range(0, count).mapToObj(a -> LocalPartners.agentId(a, count)).toList();
+    agents =
+        IntStream.range(0, count)
+            .mapToObj(a -> LocalPartners.agentId(a, count))
+            .filter(agent -> !real.contains(agent))
+            .toList();
     writer = new TransactionalWriter(log.cluster(), id, id, Duration.ofMinutes(10));
     writer.begin();
     ByteBuffer publicKey = Signatures.encode(key.getPublic());

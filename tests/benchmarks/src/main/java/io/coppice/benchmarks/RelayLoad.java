@@ -102,7 +102,7 @@ public final class RelayLoad {
 
   private static void measure(Load size, boolean isRelayed) throws Exception {
     Path directory = Files.createTempDirectory("coppice-relay-load-");
-    Process broker = start("broker", directory.toString());
+    Process broker = start(RelayLoad.class, "broker", directory.toString());
     try {
       String[] addresses = broker.inputReader().readLine().split(" ");
       RelayLoad load =
@@ -115,11 +115,13 @@ public final class RelayLoad {
     }
   }
 
-  private static Process start(String... arguments) throws IOException {
+  /** Starts a class in a process of its own, which ends with this one. */
+  static Process start(Class<?> main, String... arguments) throws IOException {
     List<String> command = new ArrayList<>();
     command.add(ProcessHandle.current().info().command().orElseThrow());
     command.addAll(
         List.of(
+            "--add-modules=jdk.incubator.vector",
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow",
             "-XX:+UseSerialGC",
@@ -127,7 +129,7 @@ public final class RelayLoad {
             "-XX:+ExitOnOutOfMemoryError",
             "-cp",
             System.getProperty("java.class.path"),
-            RelayLoad.class.getName()));
+            main.getName()));
     command.addAll(List.of(arguments));
     ProcessBuilder builder =
         new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT);
@@ -206,6 +208,7 @@ public final class RelayLoad {
     Path home = directory.resolve("coalition");
     measured.add(
         start(
+            RelayLoad.class,
             "relay",
             "--name",
             "localhost:" + port,
