@@ -174,7 +174,6 @@ public final class RollbackDetector implements AutoCloseable {
 
   /** The offset of a time never falls. That exposes a log that has grown past its old end, too. */
   private boolean wasRolledBack() {
-
     List<Place> places = new ArrayList<>();
     for (Topic topic : FOLLOWED) {
       for (int p = 0; p < source.partitions(topic); p++) {
@@ -183,13 +182,16 @@ public final class RollbackDetector implements AutoCloseable {
     }
     Map<Long, Map<Place, Long>> next = new HashMap<>();
     for (long time : List.of(RecordSource.END, newestTime + 1)) {
-      next.put(time, new HashMap<>(source.offsets(places, time)));
+      Map<Place, Long> found = new HashMap<>(source.offsets(places, time));
+      found.values().removeIf(offset -> offset == 0); // it cannot fall, so it need not be asked for
+      places.retainAll(found.keySet());
+      next.put(time, found);
     }
     boolean hasFallen = false;
     for (long time : offsets.keySet()) {
-      var now = next.containsKey(time) ? next.get(time) : source.offsets(places, time);
       var least = offsets.get(time);
-      hasFallen |= least.keySet().stream().anyMatch(at -> now.get(at) < least.get(at));
+      var now = next.containsKey(time) ? next.get(time) : source.offsets(least.keySet(), time);
+      hasFallen |= least.keySet().stream().anyMatch(at -> now.getOrDefault(at, 0L) < least.get(at));
     }
     offsets = next;
     return hasFallen;
