@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import java.util.Objects;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.user.DataFormatException;
@@ -274,11 +275,24 @@ public record RunDefinition(
 
   /** The key that the definition names for an agent, if it does. */
   public Optional<ByteBuffer> trustedKey(String agentId) {
-    return Stream.ofNullable(definition.getTrustedKeys())
-        .flatMap(List::stream)
-        .filter(trusted -> trusted.getAgentId().equals(agentId))
-        .map(TrustedKey::getPublicKey)
-        .findFirst();
+    return trusted(agentId).map(TrustedKey::getPublicKey);
+  }
+
+  /** What the definition says about an agent. Its list is sorted, and may have thousands. */
+  public Optional<TrustedKey> trusted(String agentId) {
+    List<TrustedKey> keys = Objects.requireNonNullElse(definition.getTrustedKeys(), List.of());
+    for (int low = 0, high = keys.size(); low < high; ) {
+      int middle = (low + high) >>> 1;
+      int order = keys.get(middle).getAgentId().compareTo(agentId);
+      if (order == 0) {
+        return Optional.of(keys.get(middle));
+      } else if (order < 0) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return Optional.empty();
   }
 
   /** Whether agents blind their updates, so that nobody can read a single one. */
@@ -378,9 +392,8 @@ public record RunDefinition(
 
   /** The partners that these agents of a private run belong to. */
   public Set<String> partnersOf(Collection<String> agentIds) {
-    Set<String> wanted = Set.copyOf(agentIds);
-    return definition.getTrustedKeys().stream()
-        .filter(trusted -> wanted.contains(trusted.getAgentId()))
+    return agentIds.stream()
+        .flatMap(id -> trusted(id).stream())
         .map(TrustedKey::getPartner)
         .collect(Collectors.toSet());
   }
