@@ -34,9 +34,6 @@ public final class SharedLedger {
   /** A partition that is asked for the first time waits this long for the current fetch. */
   private static final Duration TURN = Duration.ofMillis(200);
 
-  /** A reader that also waits for other topics looks at the ledger this often. */
-  private static final Duration GLANCE = Duration.ofMillis(10);
-
   private final ClusterConfig cluster;
   private final Lock fetching = new ReentrantLock(true);
   private volatile LogTail tail = new LogTail(MEMORY_BYTES);
@@ -112,6 +109,7 @@ public final class SharedLedger {
   private final class Source implements RecordSource {
     private final RecordSource own;
     private final LogTail known = tail;
+    private long lastNews = System.nanoTime();
     private boolean isClosed;
 
     Source(RecordSource own) {
@@ -139,7 +137,9 @@ public final class SharedLedger {
       try {
         while (true) {
           Fetched fetched = look(from, Duration.ofNanos(Math.max(0, end - System.nanoTime())));
-          if (!fetched.next().equals(from) || end - System.nanoTime() <= 0) {
+          boolean hasNews = !fetched.next().equals(from);
+          lastNews = hasNews ? System.nanoTime() : lastNews;
+          if (hasNews || end - System.nanoTime() <= 0) {
             return fetched;
           }
         }
@@ -158,8 +158,16 @@ public final class SharedLedger {
         return held.orElseGet(() -> own.fetch(from, atMost));
       }
       boolean hasNews = !held.get().next().equals(shared);
-      Duration wait = hasNews ? Duration.ZERO : Collections.min(List.of(atMost, GLANCE));
+      Duration wait = hasNews ? Duration.ZERO : Collections.min(List.of(atMost, pause()));
       return held.get().plus(own.fetch(others, wait));
+    }
+
+    /**
+     * A reader cannot wait for both sources at once, so it looks at them in turns. It looks less
+     * often in long rounds, where a delay matters less than CPU time.
+     */
+    private Duration pause() {
+      return Duration.ofMillis(Math.clamp((System.nanoTime() - lastNews) / 50_000_000, 5, 200));
     }
 
     /** The last reader closes the connection. */
