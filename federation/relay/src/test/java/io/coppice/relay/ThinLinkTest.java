@@ -124,7 +124,7 @@ class ThinLinkTest {
     link.close();
   }
 
-  /** Writes values to both partitions in turn. Returns their digests. */
+  /** Writes values to all partitions in turn. Returns their digests. */
   private List<ByteBuffer> append(Topic topic, String run, int count, int bytes) {
     List<ByteBuffer> digests = new ArrayList<>();
     try (RecordSink sink = Transport.of(kafka.cluster()).sink("operator", Optional.empty())) {
@@ -132,7 +132,7 @@ class ThinLinkTest {
       for (int shard = 0; shard < count; shard++) {
         byte[] value = new byte[bytes];
         random.nextBytes(value);
-        sink.send(new Place(topic, shard % 2), run + "/" + shard, value);
+        sink.send(new Place(topic, shard % sink.partitions(topic)), run + "/" + shard, value);
         digests.add(ContentDigest.ofBytes(ByteBuffer.wrap(value)));
       }
       sink.commit();
@@ -312,6 +312,32 @@ class ThinLinkTest {
     } finally {
       stopped.set(true);
     }
+  }
+
+  @Test
+  void theLedgerTravelsOnceUntilItIsForgotten() {
+    append(Topic.ROUNDS, name, 200, 1000); // too small for the cache on disk
+    EventLog shared = log.sharingLedger();
+    try (LogReader staying = shared.follower()) {
+      staying.followFromStart(Topic.ROUNDS);
+      for (int reader = 0; reader < 3; reader++) {
+        assertThat(ledgerEntries(shared)).isEqualTo(200);
+      }
+      assertThat(link.down).hasValueBetween(200_000, 280_000);
+
+      shared.ledger().orElseThrow().forget();
+      assertThat(ledgerEntries(shared)).isEqualTo(200);
+      assertThat(link.down).hasValueGreaterThan(400_000);
+    }
+  }
+
+  private long ledgerEntries(EventLog from) {
+    List<Entry> entries = new ArrayList<>();
+    try (LogReader reader = from.reader(name)) {
+      reader.followFromStart(Topic.ROUNDS);
+      EventLog.readToEnd(reader, entries::add);
+    }
+    return entries.stream().filter(entry -> entry.key().startsWith(name + "/")).count();
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import java.util.stream.Stream;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.aggregator.observe.AggregatorGroup;
 import io.coppice.embedded.EmbeddedCluster;
@@ -119,9 +120,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
     await(runs, reader);
     play(runs, reader, Math.ceilDiv(warmUp, updatesPerRound));
     Map<Thread, Long> before =
-        Thread.getAllStackTraces().keySet().stream()
-            .filter(thread -> thread.getName().matches("benchmark-.*-StreamThread-\\d+"))
-            .collect(Collectors.toMap(thread -> thread, AggregationBenchmark::cpuNanos));
+streamThreads()            .collect(Collectors.toMap(thread -> thread, AggregationBenchmark::cpuNanos));
     int rounds = Math.ceilDiv(updates, updatesPerRound);
     double seconds = play(runs, reader, rounds);
     int count = rounds * updatesPerRound;
@@ -133,7 +132,12 @@ public final class AggregationBenchmark implements Callable<Integer> {
         count / seconds);
   }
 
-  private static long cpuNanos(Thread thread) {
+  static Stream<Thread> streamThreads() {
+    return Thread.getAllStackTraces().keySet().stream()
+            .filter(thread -> thread.getName().matches("benchmark-.*-StreamThread-\\d+"));
+  }
+
+  static long cpuNanos(Thread thread) {
     if (!thread.isAlive()) {
       throw new IllegalStateException(thread.getName() + " has failed.");
     }

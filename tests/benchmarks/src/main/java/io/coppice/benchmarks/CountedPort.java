@@ -1,5 +1,8 @@
 package io.coppice.benchmarks;
 
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Consumer;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
@@ -18,6 +21,9 @@ final class CountedPort implements AutoCloseable {
 
   final AtomicLong up = new AtomicLong();
   final AtomicLong down = new AtomicLong();
+
+  /** What each connection has downloaded, with a character for each byte. */
+  final Queue<StringBuffer> downloads = new ConcurrentLinkedQueue<>();
 
   private final ServerSocket server = new ServerSocket(0, 50, InetAddress.getByName(HOST));
   private final int target;
@@ -45,13 +51,15 @@ final class CountedPort implements AutoCloseable {
   private Void connect(Socket client) throws IOException {
     try (client;
         Socket other = new Socket(HOST, target)) {
-      start(() -> copy(other, client, down));
-      return copy(client, other, up);
+      StringBuffer download = new StringBuffer();
+      downloads.add(download);
+      start(() -> copy(other, client, down, download::append));
+      return copy(client, other, up, _ -> {});
     }
   }
 
   /** A broker announces its own port. That is replaced, or its clients would bypass this one. */
-  private Void copy(Socket from, Socket to, AtomicLong count) throws IOException {
+  private Void copy(Socket from, Socket to, AtomicLong count, Consumer<String> seen) throws IOException {
     try (from;
         to) {
       to.setTcpNoDelay(true);
@@ -59,6 +67,7 @@ final class CountedPort implements AutoCloseable {
       for (int n; (n = from.getInputStream().read(bytes)) > 0; ) {
         count.addAndGet(n);
         String text = new String(bytes, 0, n, ISO_8859_1);
+        seen.accept(text);
         text = text.replace(announced(target), announced(server.getLocalPort()));
         to.getOutputStream().write(text.getBytes(ISO_8859_1));
       }

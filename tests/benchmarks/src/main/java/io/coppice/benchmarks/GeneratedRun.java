@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import io.coppice.schemas.KeeperAccepted;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.engine.encoding.Encoding;
@@ -61,6 +62,11 @@ final class GeneratedRun implements AutoCloseable {
   private final TransactionalWriter writer;
   private final Basis basis;
   private final List<String> agents;
+  private final Set<String> real;
+
+  /** Of a real agent. Only it knows the model, so the others copy its digests for the keepers. */
+  private Optional<UpdateSubmitted> example = Optional.empty();
+
   private int missingAggregates;
   private int round = -1;
 
@@ -76,6 +82,7 @@ final class GeneratedRun implements AutoCloseable {
   GeneratedRun(EventLog log, String id, Overrides given, KeyPair key, Set<String> real)
       throws InterruptedException {
     this.key = key;
+    this.real = real;
     serdes = log.serdes();
     run =
         define(
@@ -95,7 +102,7 @@ final class GeneratedRun implements AutoCloseable {
     writer.begin();
     ByteBuffer publicKey = Signatures.encode(key.getPublic());
     agents.forEach(agent -> writer.sendJoin(serdes, agent, publicKey, _ -> {}));
-    for (String keeper : run.keepers()) {
+    for (String keeper : run.keepers().stream().filter(one -> !real.contains(one)).toList()) {
       keepers.put(keeper, RunKeys.create());
       published.put(keeper, keepers.get(keeper).publish(run, keeper, key.getPrivate()));
       writer.sendJoin(
@@ -119,11 +126,11 @@ final class GeneratedRun implements AutoCloseable {
     writer.begin();
     for (String agent : agents) {
       UpdateSubmitted submission = submission(run, round, agent);
-      submission.setBasis(basis);
+      submission.setBasis(example.map(UpdateSubmitted::getBasis).orElse(basis));
       if (run.isPrivate()) {
         Blinder blinder = new Blinder(run, published, round, agent);
-        submission.setBlinding(
-            new Blinding(ByteBuffer.allocate(ContentDigest.BYTES), blinder.encapsulations()));
+        ByteBuffer start = example.map(one -> one.getBlinding().getStart()).orElse(ByteBuffer.allocate(ContentDigest.BYTES));
+        submission.setBlinding(new Blinding(start, blinder.encapsulations()));
         blindings.put(agent, submission.getBlinding());
         send(
             submission,
@@ -142,7 +149,7 @@ final class GeneratedRun implements AutoCloseable {
     writer.commit();
   }
 
-  /** Takes a record of {@code rounds} or {@code aggregates}, of any run. */
+  /** Takes a record of {@code rounds}, {@code aggregates} or {@code submissions}, of any run. */
   void read(LogReader.Entry entry) {
     if (!LogKeys.isOfRun(entry.key(), run.id())) {
       return;
@@ -150,15 +157,24 @@ final class GeneratedRun implements AutoCloseable {
     follow(basis, entry, serdes);
     if (entry.topic() == Topic.AGGREGATES) {
       missingAggregates--;
-    } else if (serdes.rounds.deserialize("", entry.value()).getEvent()
-        instanceof ContributorsNamed named) {
-      unblind(ContentDigest.of(run.id(), named));
+    } else if (entry.topic() == Topic.SUBMISSIONS) {
+      UpdateSubmitted update = serdes.submissions.deserialize("", entry.value());
+      if (real.contains(update.getAgentId()) && update.getBlinding() != null) {
+        example = Optional.of(update);
+        blindings.put(update.getAgentId(), update.getBlinding());
+      }
+    } else {
+      switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
+        case ContributorsNamed named -> unblind(ContentDigest.of(run.id(), named));
+        case KeeperAccepted joined -> published.put(joined.getKeeper(), joined.getKeys());
+        default -> {}
+      }
     }
   }
 
   private void unblind(ByteBuffer list) {
     writer.begin();
-    for (String keeper : run.keepers()) {
+    for (String keeper : keepers.keySet()) {
       var unblinder =
           new Unblinder(run, round, keeper, keepers.get(keeper), published.get(keeper), list);
       int own = run.keepers().indexOf(keeper);

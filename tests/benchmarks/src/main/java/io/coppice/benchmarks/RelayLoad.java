@@ -285,7 +285,7 @@ public final class RelayLoad {
     throw new IllegalStateException(failure);
   }
 
-  private static Duration cpuTime(Process process) {
+  static Duration cpuTime(Process process) {
     return process.toHandle().info().totalCpuDuration().orElseThrow();
   }
 

@@ -1,5 +1,10 @@
 package io.coppice.benchmarks;
 
+import io.coppice.keeper.KeeperProgram;
+import io.coppice.common.Figures;
+import io.coppice.schemas.AgentAbsent;
+import io.coppice.run.settings.Settings;
+import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.agent.AgentProgram;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.planner.LocalPartners;
@@ -28,7 +33,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -39,7 +43,7 @@ import picocli.CommandLine.Option;
 
 /**
  * Counts the bytes at the socket of one real agent. It has its own process, and starts after all
- * the generated agents have joined. The schema registry's answers are not counted.
+ * the generated agents have joined. A private run also gets one real keeper. The schema registry's answers are not counted.
  */
 @Command(name = "traffic", mixinStandardHelpOptions = true, showDefaultValues = true)
 public final class TrafficBenchmark implements Callable<Integer> {
@@ -55,17 +59,17 @@ public final class TrafficBenchmark implements Callable<Integer> {
   @Option(names = "--way", split = ",", defaultValue = "direct,relay")
   private List<Way> ways;
 
-  @Option(names = "--rounds", description = "Measured after the agent's first update.")
+  @Option(names = "--rounds", description = "Measured, after one to warm up.")
   private int rounds = 3;
 
   @Option(names = "--data", description = "Of the real agent.")
   private Path data = Path.of("data/mnist");
 
-  @Option(names = "--set", description = "Settings, such as model.network=lenet5.")
+  @Option(names = "--set", description = "Settings, such as privacy=true.")
   private String[] settings = {};
 
-  /** Bytes at the socket, bytes that the agent has reported, and the time that has passed. */
-  record Count(long down, long up, long reportedDown, long reportedUp, long millis) {
+  /** What a real agent or keeper has used. Only agents report their bytes. */
+  record Count(long down, long up, long reportedDown, long reportedUp, long cpuMillis) {
 
     Count since(Count earlier, int rounds) {
       return new Count(
@@ -73,7 +77,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
           (up - earlier.up) / rounds,
           (reportedDown - earlier.reportedDown) / rounds,
           (reportedUp - earlier.reportedUp) / rounds,
-          (millis - earlier.millis) / rounds);
+          (cpuMillis - earlier.cpuMillis) / rounds);
     }
   }
 
@@ -81,56 +85,76 @@ public final class TrafficBenchmark implements Callable<Integer> {
    * @param start until the agent's first update is in the log
    * @param round the mean of the later rounds
    */
-  record Result(Count start, Count round) {}
+  record Row(String part, Count start, Count round) {}
+
+  /** The agent's row comes first. Times are per round. */
+  record Result(List<Row> rows, double seconds, long aggregatorMillis) {}
 
   public static void main(String... args) {
     CommandLine commands = new CommandLine(new TrafficBenchmark());
-    System.exit(commands.addSubcommand(new AgentProgram()).execute(args));
+    commands.addSubcommand(new AgentProgram()).addSubcommand(new KeeperProgram());
+    System.exit(commands.execute(args));
   }
 
   @Override
   public Integer call() throws Exception {
-    System.out.println(
-        "                bytes at the start  bytes per round\n"
-            + "agents  way         down  reported      down  reported        up  reported  seconds");
+    String columns = "%6s  %-6s  %-6s  %8s  %8s  %8s  %8s  %8s  %8s  %6s  %13s  %7s%n";
+    System.out.printf("%24s%-20s%s%n", "", "at the start", "per round");
+    System.out.printf(
+        columns, "agents", "way", "part", "down", "reported", "down", "reported", "up", "reported", "CPU ms", "aggregator ms", "seconds");
     for (int agents : agentCounts) {
       for (Way way : ways) {
         Result result = measure(agents, way);
-        Count round = result.round();
-        System.out.printf(
-            Locale.ROOT,
-            "%6d  %-6s  %8d  %8d  %8d  %8d  %8d  %8d  %7.1f%n",
-            agents,
-            way,
-            result.start().down(),
-            result.start().reportedDown(),
-            round.down(),
-            round.reportedDown(),
-            round.up(),
-            round.reportedUp(),
-            round.millis() / 1e3);
+        for (Row row : result.rows()) {
+          Count round = row.round();
+          System.out.printf(
+              columns,
+              agents,
+              way,
+              row.part(),
+              row.start().down(),
+              row.start().reportedDown(),
+              round.down(),
+              round.reportedDown(),
+              round.up(),
+              round.reportedUp(),
+              round.cpuMillis(),
+              result.aggregatorMillis(),
+              Figures.decimals(result.seconds(), 1));
+        }
       }
     }
     return 0;
   }
 
-  Result measure(int agents, Way way) throws Exception {
+  private Result measure(int agents, Way way) throws Exception {
     try (Trial trial = new Trial()) {
       return trial.measure(agents, way);
     }
   }
 
-  private final class Trial implements AutoCloseable {
+  record Part(String name, Process process, CountedPort port, List<AgentRound> reports) {
+
+    Count count() {
+      return new Count(
+          port.down.get(),
+          port.up.get(),
+          reports.stream().mapToLong(AgentRound::getBytesDown).sum(),
+          reports.stream().mapToLong(AgentRound::getBytesUp).sum(),
+          RelayLoad.cpuTime(process).toMillis());
+    }
+  }
+
+  /** A cluster with one run. */
+  final class Trial implements AutoCloseable {
     private final Path directory = Files.createTempDirectory("coppice-traffic-");
     private final Deque<AutoCloseable> open = new ArrayDeque<>();
     private final Path keyFile = directory.resolve("key.pem");
     private final KeyPair key = KeyFile.create(keyFile);
-    private final List<AgentRound> reports = new ArrayList<>();
-    private EventLog log;
+    final List<Part> parts = new ArrayList<>();
+    EventLog log;
     private LogReader reader;
     private GeneratedRun run;
-    private CountedPort port;
-    private Process agent;
 
     Trial() throws IOException {}
 
@@ -143,76 +167,110 @@ public final class TrafficBenchmark implements Callable<Integer> {
       EmbeddedCluster cluster = keep(EmbeddedCluster.start(directory, 0, 0, Sizing.DEFAULT));
       log = EventLog.of(cluster.config());
       keep(GeneratedRun.startAggregator(log, cluster.sizing(), directory));
-      String id = LocalPartners.agentId(0, agents);
+      String agent = LocalPartners.agentId(0, agents);
+      String keeper = LocalPartners.NAMES.getFirst();
       Overrides given = GeneratedRun.settings(agents, "model.network=logistic", "rounds=1000");
       List.of(settings).forEach(given::set);
-      run = keep(new GeneratedRun(log, "benchmark", given, key, Set.of(id)));
+      run = keep(new GeneratedRun(log, "benchmark", given, key, Set.of(agent, keeper)));
       reader = keep(new LogReader(log.cluster()));
       List.of(Topic.ROUNDS, Topic.AGGREGATES, Topic.METRICS).forEach(reader::followFromStart);
-
-      List<String> command = new ArrayList<>(List.of("agent", "--id", id, "--http-port=0"));
-      command.addAll(List.of("--data=" + data, "--key-file=" + keyFile));
-      command.addAll(way == Way.direct ? direct() : throughRelay(id));
-      agent = RelayLoad.start(TrafficBenchmark.class, command.toArray(String[]::new));
-      keep(() -> agent.destroyForcibly().waitFor());
-
-      Count start = awaitUpdate(0);
-      Count last = start;
-      for (int round = 1; round <= rounds; round++) {
-        run.write();
-        run.commit();
-        last = awaitUpdate(round);
+      start(way, agent, "agent", "--id=" + agent, "--data=" + data);
+      if (given.get(Settings.PRIVACY).orElseThrow()) {
+        reader.followFromStart(Topic.SUBMISSIONS);
+        Path partners = directory.resolve("partners.txt");
+        Files.write(partners, LocalPartners.NAMES.stream().map(name -> TrustedKeysFile.line(name, key.getPublic())).toList());
+        start(way, keeper, "keeper", "--partner=" + keeper, "--partners=" + partners);
       }
-      return new Result(start, last.since(start, rounds));
+      return play();
     }
 
-    private List<String> direct() throws IOException {
-      port = keep(new CountedPort(URI.create("//" + log.cluster().bootstrapServers()).getPort()));
-      return List.of("--bootstrap=" + port.address(), "--registry=" + log.cluster().registryUrl());
+    private Result play() {
+      List<Count> starts = awaitUpdate(0);
+      List<Count> warm = finishRound(0); // from here on, the keeper verifies a round per round
+      List<Count> ends = warm;
+      long nanos = System.nanoTime();
+      long aggregatorNanos = aggregatorNanos();
+      for (int round = 1; round <= rounds; round++) {
+        ends = finishRound(round);
+      }
+      List<Row> rows = new ArrayList<>();
+      for (int p = 0; p < parts.size(); p++) {
+        rows.add(new Row(parts.get(p).name(), starts.get(p), ends.get(p).since(warm.get(p), rounds)));
+      }
+      return new Result(rows, (System.nanoTime() - nanos) / 1e9 / rounds, (aggregatorNanos() - aggregatorNanos) / 1_000_000 / rounds);
     }
 
-    private List<String> throughRelay(String partner) throws IOException {
+    private List<Count> finishRound(int round) {
+      run.write();
+      run.commit();
+      return awaitUpdate(round + 1);
+    }
+
+    private static long aggregatorNanos() {
+      return AggregationBenchmark.streamThreads().mapToLong(AggregationBenchmark::cpuNanos).sum();
+    }
+
+    private void start(Way way, String name, String... words) throws IOException {
+      Path home = Files.createDirectory(directory.resolve(name));
+      List<String> command = new ArrayList<>(List.of(words));
+      command.addAll(List.of("--http-port=0", "--directory=" + home));
+      command.add("--key-file=" + Files.copy(keyFile, home.resolve("key.pem")));
+      CountedPort port = way == Way.direct ? direct(command) : throughRelay(name, home, command);
+      Process process = RelayLoad.start(TrafficBenchmark.class, command.toArray(String[]::new));
+      keep(() -> process.destroyForcibly().waitFor());
+      parts.add(new Part(words[0], process, port, new ArrayList<>()));
+    }
+
+    private CountedPort direct(List<String> command) throws IOException {
+      int broker = URI.create("//" + log.cluster().bootstrapServers()).getPort();
+      CountedPort port = keep(new CountedPort(broker));
+      command.addAll(List.of("--bootstrap=" + port.address(), "--registry=" + log.cluster().registryUrl()));
+      return port;
+    }
+
+    /** Each part gets a relay of its own, because the relay's address must be the counted one. */
+    private CountedPort throughRelay(String partner, Path home, List<String> command) throws IOException {
       int listening;
       try (ServerSocket free = new ServerSocket(0)) {
         listening = free.getLocalPort();
       }
-      port = keep(new CountedPort(listening));
-      Coalition coalition = Coalition.in(directory.resolve("coalition"), port.address());
+      CountedPort port = keep(new CountedPort(listening));
+      Coalition coalition = Coalition.in(home.resolve("coalition"), port.address());
       Endpoint endpoint = Endpoint.open(coalition, listening);
       keep(new RelayServer(log, coalition.partners(), endpoint, new SimpleMeterRegistry()));
       Invitation invitation = coalition.invite(partner);
       Membership member =
           new Membership(
-              invitation.address(), partner, keyFile, invitation.certificate(), Optional.empty());
+              invitation.address(), partner, home.resolve("key.pem"), invitation.certificate(), Optional.empty());
       invitation.redeem(member, Voucher.agentOf(partner, key));
       port.up.set(0);
       port.down.set(0);
-      Path properties = Files.writeString(directory.resolve("relay.properties"), member.lines());
-      return List.of("--command-config=" + properties);
+      command.add("--command-config=" + Files.writeString(home.resolve("relay.properties"), member.lines()));
+      return port;
     }
 
     /** The real agent goes first. So it has read all that it needs, and the round is still open. */
-    private Count awaitUpdate(int round) {
-      while (reports.size() <= round || !run.awaitsUpdates()) {
-        if (!agent.isAlive()) {
-          throw new IllegalStateException("The agent has ended.");
+    private List<Count> awaitUpdate(int round) {
+      while (parts.getFirst().reports().size() <= round || !run.awaitsUpdates()) {
+        if (!parts.stream().allMatch(part -> part.process().isAlive())) {
+          throw new IllegalStateException("The agent or the keeper has ended.");
         }
         reader.poll(Duration.ofMillis(100)).forEach(this::take);
       }
-      return new Count(
-          port.down.get(),
-          port.up.get(),
-          reports.stream().mapToLong(AgentRound::getBytesDown).sum(),
-          reports.stream().mapToLong(AgentRound::getBytesUp).sum(),
-          System.currentTimeMillis());
+      reader.refreshEnds(); // its submission may come after its report
+      EventLog.readToEnd(reader, this::take);
+      return parts.stream().map(Part::count).toList();
     }
 
     private void take(LogReader.Entry entry) {
       if (entry.topic() != Topic.METRICS) {
         run.read(entry);
-      } else if (log.serdes().metrics.deserialize("", entry.value()).getEvent()
-          instanceof AgentRound report) {
-        reports.add(report);
+        return;
+      }
+      switch (log.serdes().metrics.deserialize("", entry.value()).getEvent()) {
+        case AgentRound report -> parts.getFirst().reports().add(report);
+        case AgentAbsent absent -> throw new IllegalStateException("A part refuses the run: " + absent);
+        default -> {}
       }
     }
 

@@ -1,5 +1,12 @@
 package io.coppice.benchmarks;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import io.coppice.benchmarks.TrafficBenchmark.Way;
+import io.coppice.benchmarks.TrafficBenchmark.Count;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.LogReader;
+import io.coppice.schemas.Topic;
+import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
@@ -42,17 +49,42 @@ class BenchmarksTest {
     assertThat(benchmark.measure(6, 2).cpuMillis()).hasSize(2).allMatch(millis -> millis > 0);
   }
 
-  /** The ledger is most of the download here, so a second reader of it would show. */
+  /** The model is large enough that polling does not matter, even on a busy machine. */
   @ParameterizedTest
   @EnumSource
-  void anAgentReportsWhatPassesItsSocket(TrafficBenchmark.Way way) throws Exception {
+  void anAgentReportsWhatPassesItsSocket(Way way) throws Exception {
     TrafficBenchmark benchmark =
         CommandLine.populateCommand(
-            new TrafficBenchmark(), "--rounds=2", "--data=../../data/mnist");
+            new TrafficBenchmark(),
+            "--rounds=1",
+            "--data=../../data/mnist",
+            "--set=model.network=lenet5",
+            "--set=encoding.delta=float32",
+            "--set=training.local-steps=1");
+    try (TrafficBenchmark.Trial trial = benchmark.new Trial()) {
+      Count round = trial.measure(10, way).rows().getFirst().round();
 
-    TrafficBenchmark.Result result = benchmark.measure(1000, way);
+      assertThat(round.reportedDown()).isCloseTo(round.down(), withinPercentage(15));
+      assertThat(round.reportedUp()).isCloseTo(round.up(), withinPercentage(15));
+      if (way == Way.direct) { // TLS hides the relay's records
+        assertEachRecordCameOnce(trial.log, String.join("", trial.parts.getFirst().port().downloads));
+      }
+    }
+  }
 
-    assertThat(result.round().reportedDown())
-        .isCloseTo(result.round().down(), withinPercentage(15));
+  private static void assertEachRecordCameOnce(EventLog log, String downloaded) {
+    try (LogReader reader = new LogReader(log.cluster())) {
+      List.of(Topic.RUNS, Topic.ROUNDS, Topic.MASKS, Topic.AGGREGATES)
+          .forEach(reader::followFromStart);
+      EventLog.readToEnd(
+          reader,
+          entry -> {
+            String value = new String(entry.value(), ISO_8859_1);
+            assertThat(downloaded.indexOf(value))
+                .as("%s@%d", entry.topic(), entry.offset())
+                .isNotNegative()
+                .isEqualTo(downloaded.lastIndexOf(value));
+          });
+    }
   }
 }
