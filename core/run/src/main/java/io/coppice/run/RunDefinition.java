@@ -1,6 +1,5 @@
 package io.coppice.run;
 
-import java.util.Objects;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.user.DataFormatException;

@@ -248,7 +248,9 @@ final class WriteChecks {
   private static boolean isAgentOf(Partner partner, String agent, RunDefinition run) {
     return agent.equals(partner.name())
         || agent.equals(Voucher.agentOf(partner.name()))
-        || run.trusted(agent).filter(trusted -> trusted.getPartner().equals(partner.name())).isPresent();
+        || run.trusted(agent)
+            .filter(trusted -> trusted.getPartner().equals(partner.name()))
+            .isPresent();
   }
 
   /** Whether any run can need a transaction of this size. */

@@ -1,6 +1,5 @@
 package io.coppice.benchmarks;
 
-import java.util.stream.Stream;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.aggregator.observe.AggregatorGroup;
 import io.coppice.embedded.EmbeddedCluster;
@@ -22,6 +21,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.commons.io.FileUtils;
 import org.apache.kafka.clients.admin.Admin;
 import picocli.CommandLine;
@@ -120,7 +120,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
     await(runs, reader);
     play(runs, reader, Math.ceilDiv(warmUp, updatesPerRound));
     Map<Thread, Long> before =
-streamThreads()            .collect(Collectors.toMap(thread -> thread, AggregationBenchmark::cpuNanos));
+        streamThreads().collect(Collectors.toMap(thread -> thread, AggregationBenchmark::cpuNanos));
     int rounds = Math.ceilDiv(updates, updatesPerRound);
     double seconds = play(runs, reader, rounds);
     int count = rounds * updatesPerRound;
@@ -134,7 +134,7 @@ streamThreads()            .collect(Collectors.toMap(thread -> thread, Aggregati
 
   static Stream<Thread> streamThreads() {
     return Thread.getAllStackTraces().keySet().stream()
-            .filter(thread -> thread.getName().matches("benchmark-.*-StreamThread-\\d+"));
+        .filter(thread -> thread.getName().matches("benchmark-.*-StreamThread-\\d+"));
   }
 
   static long cpuNanos(Thread thread) {

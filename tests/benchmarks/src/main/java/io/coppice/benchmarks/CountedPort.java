@@ -1,8 +1,5 @@
 package io.coppice.benchmarks;
 
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.function.Consumer;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
@@ -10,9 +7,12 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.util.Queue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /** Passes connections on to a port of this machine, and counts their bytes. */
 final class CountedPort implements AutoCloseable {
@@ -59,7 +59,8 @@ final class CountedPort implements AutoCloseable {
   }
 
   /** A broker announces its own port. That is replaced, or its clients would bypass this one. */
-  private Void copy(Socket from, Socket to, AtomicLong count, Consumer<String> seen) throws IOException {
+  private Void copy(Socket from, Socket to, AtomicLong count, Consumer<String> seen)
+      throws IOException {
     try (from;
         to) {
       to.setTcpNoDelay(true);

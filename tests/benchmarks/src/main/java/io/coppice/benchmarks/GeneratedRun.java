@@ -1,6 +1,5 @@
 package io.coppice.benchmarks;
 
-import io.coppice.schemas.KeeperAccepted;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.engine.encoding.Encoding;
@@ -25,6 +24,7 @@ import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
@@ -129,7 +129,10 @@ final class GeneratedRun implements AutoCloseable {
       submission.setBasis(example.map(UpdateSubmitted::getBasis).orElse(basis));
       if (run.isPrivate()) {
         Blinder blinder = new Blinder(run, published, round, agent);
-        ByteBuffer start = example.map(one -> one.getBlinding().getStart()).orElse(ByteBuffer.allocate(ContentDigest.BYTES));
+        ByteBuffer start =
+            example
+                .map(one -> one.getBlinding().getStart())
+                .orElse(ByteBuffer.allocate(ContentDigest.BYTES));
         submission.setBlinding(new Blinding(start, blinder.encapsulations()));
         blindings.put(agent, submission.getBlinding());
         send(

@@ -1,12 +1,9 @@
 package io.coppice.benchmarks;
 
-import io.coppice.keeper.KeeperProgram;
-import io.coppice.common.Figures;
-import io.coppice.schemas.AgentAbsent;
-import io.coppice.run.settings.Settings;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.agent.AgentProgram;
+import io.coppice.common.Figures;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.keeper.KeeperProgram;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.relay.Coalition;
@@ -17,10 +14,13 @@ import io.coppice.run.log.LogReader;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
+import io.coppice.run.settings.Settings;
+import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.keys.KeyFile;
+import io.coppice.schemas.keys.TrustedKeysFile;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.ServerSocket;
@@ -43,7 +43,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Counts the bytes at the socket of one real agent. It has its own process, and starts after all
- * the generated agents have joined. A private run also gets one real keeper. The schema registry's answers are not counted.
+ * the generated agents have joined. A private run also gets one real keeper. The schema registry's
+ * answers are not counted.
  */
 @Command(name = "traffic", mixinStandardHelpOptions = true, showDefaultValues = true)
 public final class TrafficBenchmark implements Callable<Integer> {
@@ -101,7 +102,19 @@ public final class TrafficBenchmark implements Callable<Integer> {
     String columns = "%6s  %-6s  %-6s  %8s  %8s  %8s  %8s  %8s  %8s  %6s  %13s  %7s%n";
     System.out.printf("%24s%-20s%s%n", "", "at the start", "per round");
     System.out.printf(
-        columns, "agents", "way", "part", "down", "reported", "down", "reported", "up", "reported", "CPU ms", "aggregator ms", "seconds");
+        columns,
+        "agents",
+        "way",
+        "part",
+        "down",
+        "reported",
+        "down",
+        "reported",
+        "up",
+        "reported",
+        "CPU ms",
+        "aggregator ms",
+        "seconds");
     for (int agents : agentCounts) {
       for (Way way : ways) {
         Result result = measure(agents, way);
@@ -178,7 +191,11 @@ public final class TrafficBenchmark implements Callable<Integer> {
       if (given.get(Settings.PRIVACY).orElseThrow()) {
         reader.followFromStart(Topic.SUBMISSIONS);
         Path partners = directory.resolve("partners.txt");
-        Files.write(partners, LocalPartners.NAMES.stream().map(name -> TrustedKeysFile.line(name, key.getPublic())).toList());
+        Files.write(
+            partners,
+            LocalPartners.NAMES.stream()
+                .map(name -> TrustedKeysFile.line(name, key.getPublic()))
+                .toList());
         start(way, keeper, "keeper", "--partner=" + keeper, "--partners=" + partners);
       }
       return play();
@@ -195,9 +212,13 @@ public final class TrafficBenchmark implements Callable<Integer> {
       }
       List<Row> rows = new ArrayList<>();
       for (int p = 0; p < parts.size(); p++) {
-        rows.add(new Row(parts.get(p).name(), starts.get(p), ends.get(p).since(warm.get(p), rounds)));
+        rows.add(
+            new Row(parts.get(p).name(), starts.get(p), ends.get(p).since(warm.get(p), rounds)));
       }
-      return new Result(rows, (System.nanoTime() - nanos) / 1e9 / rounds, (aggregatorNanos() - aggregatorNanos) / 1_000_000 / rounds);
+      return new Result(
+          rows,
+          (System.nanoTime() - nanos) / 1e9 / rounds,
+          (aggregatorNanos() - aggregatorNanos) / 1_000_000 / rounds);
     }
 
     private List<Count> finishRound(int round) {
@@ -224,12 +245,14 @@ public final class TrafficBenchmark implements Callable<Integer> {
     private CountedPort direct(List<String> command) throws IOException {
       int broker = URI.create("//" + log.cluster().bootstrapServers()).getPort();
       CountedPort port = keep(new CountedPort(broker));
-      command.addAll(List.of("--bootstrap=" + port.address(), "--registry=" + log.cluster().registryUrl()));
+      command.addAll(
+          List.of("--bootstrap=" + port.address(), "--registry=" + log.cluster().registryUrl()));
       return port;
     }
 
     /** Each part gets a relay of its own, because the relay's address must be the counted one. */
-    private CountedPort throughRelay(String partner, Path home, List<String> command) throws IOException {
+    private CountedPort throughRelay(String partner, Path home, List<String> command)
+        throws IOException {
       int listening;
       try (ServerSocket free = new ServerSocket(0)) {
         listening = free.getLocalPort();
@@ -241,11 +264,17 @@ public final class TrafficBenchmark implements Callable<Integer> {
       Invitation invitation = coalition.invite(partner);
       Membership member =
           new Membership(
-              invitation.address(), partner, home.resolve("key.pem"), invitation.certificate(), Optional.empty());
+              invitation.address(),
+              partner,
+              home.resolve("key.pem"),
+              invitation.certificate(),
+              Optional.empty());
       invitation.redeem(member, Voucher.agentOf(partner, key));
       port.up.set(0);
       port.down.set(0);
-      command.add("--command-config=" + Files.writeString(home.resolve("relay.properties"), member.lines()));
+      command.add(
+          "--command-config="
+              + Files.writeString(home.resolve("relay.properties"), member.lines()));
       return port;
     }
 
@@ -269,7 +298,8 @@ public final class TrafficBenchmark implements Callable<Integer> {
       }
       switch (log.serdes().metrics.deserialize("", entry.value()).getEvent()) {
         case AgentRound report -> parts.getFirst().reports().add(report);
-        case AgentAbsent absent -> throw new IllegalStateException("A part refuses the run: " + absent);
+        case AgentAbsent absent ->
+            throw new IllegalStateException("A part refuses the run: " + absent);
         default -> {}
       }
     }

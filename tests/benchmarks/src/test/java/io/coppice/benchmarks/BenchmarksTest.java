@@ -1,15 +1,15 @@
 package io.coppice.benchmarks;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import io.coppice.benchmarks.TrafficBenchmark.Way;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
+
 import io.coppice.benchmarks.TrafficBenchmark.Count;
+import io.coppice.benchmarks.TrafficBenchmark.Way;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.schemas.Topic;
 import java.util.List;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.withinPercentage;
-
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -67,7 +67,8 @@ class BenchmarksTest {
       assertThat(round.reportedDown()).isCloseTo(round.down(), withinPercentage(15));
       assertThat(round.reportedUp()).isCloseTo(round.up(), withinPercentage(15));
       if (way == Way.direct) { // TLS hides the relay's records
-        assertEachRecordCameOnce(trial.log, String.join("", trial.parts.getFirst().port().downloads));
+        assertEachRecordCameOnce(
+            trial.log, String.join("", trial.parts.getFirst().port().downloads));
       }
     }
   }
