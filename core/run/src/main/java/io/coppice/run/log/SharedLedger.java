@@ -167,7 +167,7 @@ public final class SharedLedger {
      * often in long rounds, where a delay matters less than CPU time.
      */
     private Duration pause() {
-      return Duration.ofMillis(Math.clamp((System.nanoTime() - lastNews) / 50_000_000, 5, 200));
+      return Duration.ofMillis(Math.clamp((System.nanoTime() - lastNews) / 25_000_000, 10, 200));
     }
 
     /** The last reader closes the connection. */
