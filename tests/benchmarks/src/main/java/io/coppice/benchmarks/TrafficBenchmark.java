@@ -1,6 +1,7 @@
 package io.coppice.benchmarks;
 
 import io.coppice.agent.AgentProgram;
+import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.keeper.KeeperProgram;
@@ -36,7 +37,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import org.apache.kafka.common.utils.Utils;
+import org.apache.commons.io.FileUtils;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -306,8 +307,8 @@ public final class TrafficBenchmark implements Callable<Integer> {
 
     @Override
     public void close() throws IOException {
-      open.forEach(resource -> Utils.closeQuietly(resource, "a part of the benchmark"));
-      Utils.delete(directory.toFile());
+      open.forEach(resource -> Failures.closeQuietly(resource, "a part of the benchmark"));
+      FileUtils.deleteDirectory(directory.toFile());
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.run.log;
 
+import io.coppice.common.Failures;
 import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
@@ -17,7 +18,6 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.errors.InterruptException;
-import org.apache.kafka.common.utils.Utils;
 
 /**
  * Downloads definitions and ledgers once for all readers of an agent or a partner, and keeps the
@@ -62,7 +62,7 @@ public final class SharedLedger {
   }
 
   private void disconnect() {
-    Utils.closeQuietly(upstream, "the reader of the ledger");
+    Failures.closeQuietly(upstream, "the reader of the ledger");
     upstream = null;
   }
 
