@@ -23,6 +23,8 @@ def main():
         for way, (label, colour) in WAYS.items():
             points = [(int(row[0]), int(row[column]) / 1e3) for row in rows if row[1] == way]
             axes.plot(*zip(*points), "o-", label=label, color=colour)
+        records = {int(row[0]): int(row[column + 1]) / 1e3 for row in rows}
+        axes.plot(fleets, [records[agents] for agents in fleets], "--", label="records alone", color=TEXT)
         axes.set(xscale="log", ymargin=0.2)
         axes.set_ylim(bottom=0)
         axes.set_xticks(fleets, [f"{agents:,}" for agents in fleets])
