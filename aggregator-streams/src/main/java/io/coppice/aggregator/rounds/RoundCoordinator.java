@@ -69,9 +69,6 @@ public final class RoundCoordinator extends TaskProcessor {
   public static final String TICKS = "ticks";
   public static final String REJECTS = "round-rejects";
 
-  /** In a larger run, joins and rejections share commits. One for each would take minutes. */
-  private static final int FEW_AGENTS = 32;
-
   /** The inputs after the definitions. Commands come last, because they may end a round. */
   private static final List<Topic> REPLAYED =
       List.of(
@@ -440,9 +437,8 @@ public final class RoundCoordinator extends TaskProcessor {
     }
     boolean concernsOneAgent =
         event instanceof LedgerEvent.Joined || event instanceof LedgerEvent.Rejected;
-    if (concernsOneAgent
-        ? state.agents().size() <= FEW_AGENTS
-        : !(event instanceof LedgerEvent.Accepted)) {
+    // In a large run, joins and rejections share commits. One for each would take minutes.
+    if (concernsOneAgent ? !state.run().isLarge() : !(event instanceof LedgerEvent.Accepted)) {
       context.commit(); // somebody waits for it
     }
   }

@@ -554,7 +554,7 @@ final class RunCoordinator {
     throwIf(Fault.ofName("Agent id", agentId));
     takeDeferred(agentId, at);
     boolean mayWait =
-        run.hasLargeRounds()
+        run.isLarge()
             && state.phase() == Phase.ROUND_OPEN
             && !isBeforeRounds()
             && !state.progress().getDue()

@@ -194,7 +194,7 @@ final class Simulation {
     }
     boolean lacksAgents =
         state.phase() == Phase.STARTING
-            && run.run.hasLargeRounds()
+            && run.run.isLarge()
             && state.agents().size() >= SimulatedRun.HONEST.size();
     if (state.isVoid()) {
       run.command(RunAction.FINISH, "");

@@ -10,8 +10,8 @@ final class ShardDefaults {
   /** Enough that several remain when pruning has removed most values. */
   private static final int SHARDS = 8;
 
-  /** Each shard costs the coordinator a check per update, and each agent a list of contributors. */
-  private static final int SHARDS_OF_LARGE_ROUNDS = 4;
+  /** Each shard costs the coordinator a check per update. */
+  private static final int SHARDS_OF_LARGE_RUNS = 4;
 
   /** Below this, a record costs more than the sum of its values. */
   private static final int MIN_VALUES = 7_680;
@@ -37,14 +37,14 @@ final class ShardDefaults {
     boolean isCluster =
         draft.facts().members().isEmpty()
             && run.definition().getParticipation().getExpectedAgents() >= MIN_AGENTS;
-    if (run.hasExactSums() || !(isCluster || run.hasLargeRounds())) {
+    if (run.hasExactSums() || !(isCluster || run.isLarge())) {
       return;
     }
     int shards =
         Math.clamp(
             run.layout().size() / MIN_VALUES,
             1,
-            run.hasLargeRounds() ? SHARDS_OF_LARGE_ROUNDS : SHARDS);
+            run.isLarge() ? SHARDS_OF_LARGE_RUNS : SHARDS);
     int values = Math.ceilDiv(run.layout().size(), shards * BLOCK_VALUES) * BLOCK_VALUES;
     if (shards > 1 && values < run.shards().valuesPerShard()) {
       draft.choose(SHARD_VALUES, values, "several aggregators can share the sums of a round");

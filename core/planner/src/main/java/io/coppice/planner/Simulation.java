@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.RunDefinition;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 
@@ -25,7 +26,7 @@ import java.util.Map;
 public record Simulation(int samples, int groups, Map<String, int[]> sites) {
 
   /** More values are rather writers or devices, and too many agents for one process. */
-  private static final int MAX_SITES = 49;
+  private static final int MAX_SITES = RunDefinition.LARGE_AGENTS - 1;
 
   /** Whether each site gets an agent by default. */
   public boolean hasSites() {

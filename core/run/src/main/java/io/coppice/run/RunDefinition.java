@@ -72,7 +72,8 @@ public record RunDefinition(
 
   public static final int INITIAL_PRUNING_ROUND = -1;
 
-  private static final int LARGE_ROUND_AGENTS = 50;
+  /** A run that expects this many agents is {@linkplain #isLarge large}. */
+  public static final int LARGE_AGENTS = 50;
 
   /** Agents plan to be done after this share of a deadline. The rest is for surprises. */
   public static final double WORKING_SHARE = 0.75;
@@ -508,13 +509,11 @@ public record RunDefinition(
     return new Shards(definition.getShardValues());
   }
 
-  /**
-   * Whether rounds ask so many agents that one coordinator should not check all their signatures.
-   */
-  public boolean hasLargeRounds() {
+  /** Whether the run expects so many agents that the costs per agent matter most. */
+  public boolean isLarge() {
     Participation agents = definition.getParticipation();
-    return Objects.requireNonNullElse(agents.getParticipants(), agents.getExpectedAgents())
-        >= LARGE_ROUND_AGENTS;
+    int asked = Objects.requireNonNullElse(agents.getParticipants(), 0);
+    return Math.max(asked, agents.getExpectedAgents()) >= LARGE_AGENTS;
   }
 
   /** Where a shard is in a topic by shard with so many partitions. */

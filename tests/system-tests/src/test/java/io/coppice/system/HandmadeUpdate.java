@@ -126,7 +126,7 @@ public final class HandmadeUpdate {
     submission.setSignature(Signatures.sign(submission, key));
     ByteBuffer digest = ContentDigest.of(submission);
     shards.forEach(shard -> shard.setSubmission(digest));
-    if (run.hasLargeRounds()) {
+    if (run.isLarge()) {
       shards.getFirst().setSigned(Signatures.copy(submission, key));
     }
     return this;

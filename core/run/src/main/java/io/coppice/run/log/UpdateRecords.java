@@ -60,7 +60,7 @@ public record UpdateRecords(
       shard.setImportanceShards(shape.importanceShards());
       shard.setWeight(statement.getWeight());
     }
-    if (key.isPresent() && run.hasLargeRounds()) {
+    if (key.isPresent() && run.isLarge()) {
       int chosen = Math.floorMod(digest.getInt(0), shape.deltaShards());
       shards.get(chosen).setSigned(Signatures.copy(statement, key.get()));
     }
