@@ -1,11 +1,14 @@
 package io.coppice.console.run;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
+import io.coppice.run.view.AgentStatus;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.LogKeys;
 import java.time.Instant;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
@@ -25,8 +28,24 @@ final class RunStatusCommand extends Subcommand {
   @Option(names = "--json")
   private boolean json;
 
+  @Option(names = "--agent", paramLabel = "ID")
+  private String agent;
+
   @Override
   protected void execute() throws Exception {
+    if (agent == null) {
+      printRun();
+    } else if (json) {
+      throw UserError.badInput("--agent has no JSON output; leave out --json.");
+    } else {
+      LogKeys.checkGivenName("--agent", agent);
+      try (OpenLog open = log.open()) {
+        AgentStatus.read(open.log(), run.find(open.log()), agent).forEach(out::println);
+      }
+    }
+  }
+
+  private void printRun() throws Exception {
     try (OpenLog open = log.open();
         RunView view = new RunView(open.log(), run.find(open.log())).readHistory()) {
       Optional<OpenRound> round = OpenRound.read(open.log(), view);

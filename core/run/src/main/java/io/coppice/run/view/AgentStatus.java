@@ -1,0 +1,98 @@
+package io.coppice.run.view;
+
+import static io.coppice.common.Figures.count;
+
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Agent;
+import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.IgnoredLog;
+import io.coppice.run.log.RunRecords;
+import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.keys.PublicKeys;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** What a run's ledger says about one agent. In a large open run, the agent cannot see this. */
+public final class AgentStatus {
+
+  private final String agentId;
+  private final Map<RejectReason, Integer> rejections = new EnumMap<>(RejectReason.class);
+
+  /** By reason, so that updates of a namesake do not hide the agent's own. */
+  private final Map<RejectReason, UpdateRejected> newest = new EnumMap<>(RejectReason.class);
+
+  private int counted;
+  private int lastCounted;
+
+  private AgentStatus(String agentId) {
+    this.agentId = agentId;
+  }
+
+  /** Reads the whole ledger, and returns sentences about an agent. */
+  public static List<String> read(EventLog log, RunDefinition run, String agentId) {
+    AgentStatus status = new AgentStatus(agentId);
+    RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());
+    log.read(
+        run, Topic.ROUNDS, run.since(), entry -> records.ledger(entry).ifPresent(status::take));
+    return status.sentences(run, records.state().agents().get(agentId));
+  }
+
+  private void take(LedgerEvent event) {
+    if (event instanceof LedgerEvent.Rejected(var e) && e.getAgentId().equals(agentId)) {
+      rejections.merge(e.getReason(), 1, Integer::sum);
+      newest.put(e.getReason(), e);
+    } else if (event instanceof LedgerEvent.Closed(var closed)
+        && closed.getContributors().stream().anyMatch(one -> one.getAgentId().equals(agentId))) {
+      counted++;
+      lastCounted = closed.getRound();
+    }
+  }
+
+  /**
+   * @param agent null if it has not joined
+   */
+  private List<String> sentences(RunDefinition run, Agent agent) {
+    List<String> lines = new ArrayList<>();
+    if (agent == null) {
+      lines.add(
+          "Agent %s has not joined run %s. If it has tried, 'coppice tail rejects' shows why."
+              .formatted(agentId, run.id()));
+    } else {
+      lines.add(
+          "Agent %s has joined run %s with key %s."
+              .formatted(agentId, run.id(), PublicKeys.fingerprint(agent.getPublicKey())));
+      if (agent.getExcluded()) {
+        lines.add("The operator has excluded it.");
+      } else if (agent.getMissing()) {
+        lines.add("It has missed a deadline, so it is not asked until it sends something.");
+      }
+      lines.add(
+          counted == 0
+              ? "None of its updates has counted."
+              : "It has contributed to %s, last to %s."
+                  .formatted(count(counted, "round"), Figures.round(lastCounted)));
+    }
+    newest.forEach(
+        (reason, last) ->
+            lines.add(
+                "Rejected as %s: %s, last in %s. %s"
+                    .formatted(
+                        reason,
+                        count(rejections.get(reason), "update"),
+                        Figures.round(last.getRound()),
+                        PlainText.line(last.getDetail()))));
+    if (newest.containsKey(RejectReason.BAD_SIGNATURE)) {
+      lines.add(
+          "If your agent logs another key, this id is taken. Start it with the key above, or with"
+              + " another id.");
+    }
+    return lines;
+  }
+}
