@@ -7,6 +7,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.settings.KnownNetwork;
@@ -78,9 +79,12 @@ final class FinishedRuns {
     List<RunDefinition> all = log.runs();
 
     List<String> done = home.lines(FILE);
+    List<RunDefinition> own =
+        all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList();
+    // A view downloads the reports of all agents, so a run that continues gets none.
     List<RunView> views =
         RunView.of(
-            log, all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList());
+            log, log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList());
     List<RunView> ended = views.stream().filter(view -> view.finished().isPresent()).toList();
     // After a long absence, a run that has beaten its start stands for all before that start.
     Set<String> beaten =
