@@ -11,6 +11,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.Summands;
 import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.Optional;
@@ -31,11 +32,11 @@ import org.apache.kafka.streams.state.Stores;
  * The aggregator's topology: two parts that communicate only through topics.
  *
  * <pre>
- *   updates ----+                                    +--&gt; aggregates, importance
+ *   updates ----+                                    +--&gt; aggregates, importance, summands
  *               +--&gt; shard aggregator (by shard) ----+
  *   closes -----+                                    +--&gt; checks, digests
  *
- *   runs, commands, agents --+                                +--&gt; rounds
+ *   runs, commands, agents --+                                +--&gt; rounds, rosters
  *   masks, submissions ------+--&gt; round coordinator (by run) --+--&gt; closes (to all partitions)
  *   checks, digests, ticks --+                                +--&gt; ticks
  * </pre>
@@ -66,6 +67,7 @@ public final class AggregatorTopology {
     Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
     shards.add(ShardAggregator.AGGREGATES, Topic.AGGREGATES, serdes.aggregates, byShard());
     shards.add(ShardAggregator.IMPORTANCE, Topic.IMPORTANCE, serdes.aggregates, byShard());
+    shards.add(ShardAggregator.SUMMANDS, Topic.SUMMANDS, serdes.summands, summandsByShard());
     shards.add(ShardAggregator.CHECKS, Topic.CHECKS, serdes.checks, null);
     shards.add(ShardAggregator.DIGESTS, Topic.DIGESTS, serdes.digests, null);
     shards.add(ShardAggregator.WAKE_UPS, Topic.CLOSES, serdes.closes, toOwnPartition());
@@ -77,6 +79,7 @@ public final class AggregatorTopology {
         .addStateStore(store(RoundCoordinator.STORE), "round-coordinator");
     Sinks rounds = new Sinks(topology, prefix, "round-coordinator");
     rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
+    rounds.add(RoundCoordinator.ROSTERS, Topic.ROSTERS, serdes.rounds, null);
     rounds.add(RoundCoordinator.CLOSES, Topic.CLOSES, serdes.closes, toAllPartitions());
     rounds.add(RoundCoordinator.TICKS, Topic.TICKS, serdes.ticks, null);
     rounds.add(RoundCoordinator.WAKE_UPS, Topic.TICKS, serdes.ticks, toOwnPartition());
@@ -111,6 +114,11 @@ public final class AggregatorTopology {
     return (topic, key, aggregate, partitions) ->
         Optional.of(
             Set.of(LogKeys.shardPartition(aggregate.getRunId(), aggregate.getShard(), partitions)));
+  }
+
+  private static StreamPartitioner<byte[], Summands> summandsByShard() {
+    return (topic, key, list, partitions) ->
+        Optional.of(Set.of(LogKeys.shardPartition(list.getRunId(), list.getShard(), partitions)));
   }
 
   /** Sends a wake-up record back to its task. */

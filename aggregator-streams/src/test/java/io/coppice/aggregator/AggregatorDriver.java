@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.aggregator.task.TaskSetup;
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Architecture;
@@ -238,7 +239,9 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
 
   /** Events of the ledger since the last call, of all runs. */
   public List<LedgerEntry> ledger() {
-    return read(Topic.ROUNDS, serdes.rounds);
+    boolean isLarge =
+        runs.values().stream().anyMatch(run -> RunDefinition.of(run, 0).hasShortLedger());
+    return read(isLarge ? Topic.ROSTERS : Topic.ROUNDS, serdes.rounds);
   }
 
   /** Events of one type since the last call. */

@@ -13,6 +13,7 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
+import io.coppice.run.ledger.AgentDuty;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
@@ -42,6 +43,7 @@ import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.schemas.keys.PublicKeys;
 import io.coppice.service.RestartingWorker;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
@@ -131,8 +133,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
   /** The open round; null between rounds. */
   private RoundOpened open;
 
-  /** The last round with a submission of this agent. */
-  private int submittedRound = Integer.MIN_VALUE;
+  private final AgentDuty duty;
 
   /** Whether the agent was silent in a round. It is not asked again until it rejoins. */
   private boolean missing;
@@ -177,6 +178,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     this.device = device;
     this.link = link;
     this.metrics = metrics;
+    this.duty = new AgentDuty(run, identity.agentId());
     this.basis =
         Basis.newBuilder()
             .setDefinition(run.digestBytes())
@@ -266,6 +268,15 @@ public final class EdgeAgent extends RestartingWorker.Work {
       work = openWork;
       phase = Phase.CATCHING_UP;
       join();
+      if (run.hasShortLedger()) {
+        LOG.info(
+            "Run {} is large, so this agent does not see whether its updates count. To check, use"
+                + " 'coppice run status {} --agent {}'. Its key is {}.",
+            run.id(),
+            run.id(),
+            identity.agentId(),
+            PublicKeys.fingerprint(identity.publicKey()));
+      }
       catchUp();
       Instant due = Instant.now().plus(TIME_TO_JOIN);
       while (!stopped && !isOver()) {
@@ -332,7 +343,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
 
   /** The agent's name comes first, so ACLs can grant it by prefix. No name contains a dot. */
   private String transactionalId() {
-    return log.cluster().topicPrefix() + "agent." + identity.agentId() + "." + run.id();
+    String id = log.cluster().topicPrefix() + "agent." + identity.agentId() + "." + run.id();
+    // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
+    return run.hasShortLedger() ? id + "." + PublicKeys.fingerprint(identity.publicKey()) : id;
   }
 
   /**
@@ -407,7 +420,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
     while (!stopped && !follower.isCaughtUp() && !isOver()) {
       poll();
     }
-    if (open != null && open.getParticipants().contains(identity.agentId())) {
+    // A large round has too many submissions to search. It rejects a second update as a duplicate.
+    if (open != null && duty.owes(open.getRound()) && !run.hasShortLedger()) {
       findOwnSubmission();
     }
     phase = Phase.WAITING_FOR_ROUND;
@@ -425,13 +439,12 @@ public final class EdgeAgent extends RestartingWorker.Work {
     log.submissions(run, open.getOpenedAt().toEpochMilli()).stream()
         .filter(submission -> submission.getAgentId().equals(identity.agentId()))
         .filter(this::isSignedByThisAgent)
-        .forEach(submission -> submittedRound = Math.max(submittedRound, submission.getRound()));
+        .forEach(submission -> duty.answered(submission.getRound()));
   }
 
   private boolean isAsked() {
     return open != null
-        && open.getParticipants().contains(identity.agentId())
-        && open.getRound() > submittedRound
+        && duty.owes(open.getRound())
         && follower
             .model()
             .filter(model -> model.nextRound() == open.getRound())
@@ -480,7 +493,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
       limit.gaveUp(ClientUpdate.secondsSince(start));
       return false;
     } finally {
-      submittedRound = update.round();
+      duty.answered(update.round());
     }
   }
 
@@ -605,6 +618,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     writer.commit();
     bytesUpReported += bytesUp;
     bytesDownReported += bytesDown;
+    duty.sent(update.round());
     metrics.submitted(bytesUp, bytesDown, update.round());
     if (!run.isPrivate()) {
       metrics.trained(update.trainSeconds(), update.trainLoss());
@@ -639,6 +653,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
 
     @Override
     public void ledger(LedgerEvent event) {
+      duty.take(event);
       hasBegun |= event instanceof LedgerEvent.Opened;
       if (event instanceof LedgerEvent.Joined(var joined)) {
         joinedAgents.add(joined.getAgentId());
@@ -667,13 +682,11 @@ public final class EdgeAgent extends RestartingWorker.Work {
         case LedgerEvent.Opened(var opened) -> {
           open = opened;
           limit.opened(opened);
-          if (RunDefinition.isInitialPruning(opened.getRound())) {
-            submittedRound = Integer.MIN_VALUE; // each opening forgets the earlier attempts
-          }
         }
         case LedgerEvent.Named _ -> open = null;
         case LedgerEvent.Closed(var closed) -> {
           open = null;
+          missing |= duty.mayBeMissing(closed);
           basis.setClosed(closed.getDigest());
         }
         case LedgerEvent.Rejected(var rejected)

@@ -20,7 +20,7 @@ class TimeLimitTest {
     limit.uploaded(upload);
     limit.opened(
         new RoundOpened(
-            0, 0, false, List.of("a"), Instant.EPOCH, Instant.ofEpochSecond(60), List.of()));
+            0, 0, false, List.of("a"), Instant.EPOCH, Instant.ofEpochSecond(60), List.of(), null));
     long start = seconds.addAndGet(waited);
     while (limit.allows(seconds.get() - start)) {
       seconds.incrementAndGet();

@@ -14,6 +14,7 @@ public final class LogSerdes {
   public final RecordSerde<UpdateSubmitted> submissions;
   public final RecordSerde<LedgerEntry> rounds;
   public final RecordSerde<AggregateShard> aggregates;
+  public final RecordSerde<Summands> summands;
   public final RecordSerde<MaskPublished> masks;
   public final RecordSerde<CheckpointShard> checkpoints;
   public final RecordSerde<MetricEntry> metrics;
@@ -34,6 +35,7 @@ public final class LogSerdes {
     submissions = add(registry, UpdateSubmitted.class);
     rounds = add(registry, LedgerEntry.class);
     aggregates = add(registry, AggregateShard.class);
+    summands = add(registry, Summands.class);
     masks = add(registry, MaskPublished.class);
     checkpoints = add(registry, CheckpointShard.class);
     metrics = add(registry, MetricEntry.class);

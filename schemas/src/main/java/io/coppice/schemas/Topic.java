@@ -21,10 +21,15 @@ public enum Topic {
   AGENTS("agents", AgentJoined.class, Partitioning.BY_RUN, Retention.COMPACTED),
   UPDATES("updates", UpdateShard.class, Partitioning.BY_SHARD, Retention.FOREVER),
   SUBMISSIONS("submissions", UpdateSubmitted.class, Partitioning.BY_RUN, Retention.FOREVER),
+  /** The ledger. Of a large open run it has only a short copy, without lists of agents. */
   ROUNDS("rounds", LedgerEntry.class, Partitioning.BY_RUN, Retention.FOREVER),
+  /** The ledger of a large open run. Agents do not read it. */
+  ROSTERS("rosters", LedgerEntry.class, Partitioning.BY_RUN, Retention.FOREVER),
   AGGREGATES("aggregates", AggregateShard.class, Partitioning.BY_SHARD, Retention.FOREVER),
   /** Aggregated importance. Agents do not read it, which saves traffic. */
   IMPORTANCE("importance", AggregateShard.class, Partitioning.BY_SHARD, Retention.FOREVER),
+  /** The updates in each aggregate of a large open run. Agents do not read it. */
+  SUMMANDS("summands", Summands.class, Partitioning.BY_SHARD, Retention.FOREVER),
   MASKS("masks", MaskPublished.class, Partitioning.BY_RUN, Retention.FOREVER),
   CHECKPOINTS("checkpoints", CheckpointShard.class, Partitioning.BY_SHARD, Retention.COMPACTED),
   /** Initial weights of networks that are not Coppice's own. */
@@ -91,7 +96,8 @@ public enum Topic {
   }
 
   /** Nearly all bytes of a run. Archiving deletes them; its ledger, masks and last model stay. */
-  public static final List<Topic> ARCHIVED = List.of(UPDATES, AGGREGATES, IMPORTANCE, MODELS);
+  public static final List<Topic> ARCHIVED =
+      List.of(UPDATES, AGGREGATES, IMPORTANCE, SUMMANDS, MODELS);
 
   /** Large enough for masks of large models: one bit per weight. */
   public static final int MAX_RECORD_BYTES = 16 << 20;

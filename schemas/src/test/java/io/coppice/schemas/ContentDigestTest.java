@@ -112,7 +112,8 @@ class ContentDigestTest {
                     List.of("a", "b"),
                     Instant.ofEpochMilli(1000),
                     Instant.ofEpochMilli(11000),
-                    List.of()),
+                    List.of(),
+                    null),
                 new UpdateRejected(1, "b", filled(1), RejectReason.NON_FINITE, "NaN"))
             .map(event -> new LedgerEntry("demo", event))
             .reduce(ByteBuffer.allocate(0), ContentDigest::chained, (former, latter) -> latter);
@@ -137,6 +138,7 @@ class ContentDigestTest {
             0,
             ByteBuffer.allocate(0),
             List.of(),
+            null,
             null);
     assertThat(HexFormat.of().formatHex(ContentDigest.of("demo", closed).array()))
         .isEqualTo("0a2b81d6751d2addb468537ad3cf4d7d920cf443c6b82bbb74a7f5ced7b73ab9");

@@ -64,6 +64,7 @@ public final class RoundCoordinator extends TaskProcessor {
   /** The names of the topology's sinks. */
   public static final String ROUNDS = "rounds";
 
+  public static final String ROSTERS = "rosters";
   public static final String CLOSES = "closes";
   public static final String WAKE_UPS = "round-wake-ups";
   public static final String TICKS = "ticks";
@@ -122,7 +123,7 @@ public final class RoundCoordinator extends TaskProcessor {
    * store {@link #STORE} and the sinks that this class names.
    */
   public RoundCoordinator(TaskSetup setup) {
-    super(setup, STORE, REJECTS, WAKE_UPS, InputRecords.BY_RUN, List.of(Topic.ROUNDS));
+    super(setup, STORE, REJECTS, WAKE_UPS, InputRecords.BY_RUN, Ledgers.TOPICS);
   }
 
   private Input<?> input(Topic topic) {
@@ -425,9 +426,11 @@ public final class RoundCoordinator extends TaskProcessor {
     return new Record<>(runId.getBytes(UTF_8), value, at);
   }
 
-  private void write(LedgerEntry entry, long at) {
-    sendEvidence(ROUNDS, record(entry.getRunId(), entry, at));
+  private void write(LedgerEntry entry, Optional<LedgerEntry> copy, long at) {
     RunState state = find(entry.getRunId()).orElseThrow().state();
+    sendEvidence(
+        state.run().hasShortLedger() ? ROSTERS : ROUNDS, record(entry.getRunId(), entry, at));
+    copy.ifPresent(shortened -> sendEvidence(ROUNDS, record(entry.getRunId(), shortened, at)));
     meters.progressed(entry.getRunId(), state.progress());
     meters.written(entry, at);
     LedgerEvent event = LedgerEvent.of(entry);

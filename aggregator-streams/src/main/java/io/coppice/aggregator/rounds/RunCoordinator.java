@@ -23,6 +23,7 @@ import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.PrunerChoice;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.ledger.ShortLedger;
 import io.coppice.run.ledger.Status;
 import io.coppice.run.validation.RoundControl;
 import io.coppice.run.view.EventText;
@@ -107,7 +108,10 @@ final class RunCoordinator {
   private static final int BYTES_PER_AGENT = 256;
 
   interface Ledger {
-    void write(LedgerEntry entry, long at);
+    /**
+     * @param copy for the short ledger
+     */
+    void write(LedgerEntry entry, Optional<LedgerEntry> copy, long at);
   }
 
   private final RunDefinition run;
@@ -160,12 +164,13 @@ final class RunCoordinator {
 
   private void append(Object event, long at) {
     LedgerEntry entry = new LedgerEntry(run.id(), event);
+    Optional<LedgerEntry> copy = ShortLedger.copy(state, entry);
     state.apply(entry);
     try (RunContext _ = RunContext.of(run.id(), state.round())) {
       log.atLevel(event instanceof AgentAccepted ? Level.DEBUG : Level.INFO)
           .log(EventText.of(LedgerEvent.of(entry)));
     }
-    ledger.write(entry, at);
+    ledger.write(entry, copy, at);
   }
 
   // Time

@@ -36,6 +36,7 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Summands;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateShard;
@@ -86,6 +87,7 @@ public final class ShardAggregator extends TaskProcessor {
   public static final String CHECKS = "checks";
 
   public static final String WAKE_UPS = "shard-wake-ups";
+  public static final String SUMMANDS = "summands";
   public static final String DIGESTS = "digests";
   public static final String REJECTS = "shard-rejects";
 
@@ -375,9 +377,10 @@ public final class ShardAggregator extends TaskProcessor {
     List<AggregateDigest> digests = new ArrayList<>();
     summands.forEach(
         (shard, parts) -> {
+          Summands list = list(id, shard, parts);
           AggregateShard aggregate =
-              aggregate(id, closed, shard, parts, sums.get(shard), totalWeight);
-          ByteBuffer digest = write(id, shard, aggregate, at);
+              aggregate(id, closed, shard, list, sums.get(shard), totalWeight);
+          ByteBuffer digest = write(id, shard, aggregate, list, at);
           digests.add(new AggregateDigest(shard.kind(), shard.shard(), digest));
         });
     if (!digests.isEmpty()) {
@@ -397,7 +400,8 @@ public final class ShardAggregator extends TaskProcessor {
   }
 
   /** Writes an aggregate, unless the log already has it. Returns the digest of the log's. */
-  private ByteBuffer write(RoundId id, ShardId shard, AggregateShard aggregate, long at) {
+  private ByteBuffer write(
+      RoundId id, ShardId shard, AggregateShard aggregate, Summands list, long at) {
     for (WrittenAggregate old : written) {
       if (old.round.equals(id) && old.shard.equals(shard)) {
         return old.digest;
@@ -408,7 +412,19 @@ public final class ShardAggregator extends TaskProcessor {
     sendEvidence(
         shard.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE,
         new Record<>(key, aggregate, at));
+    if (aggregate.getSummandsDigest().hasRemaining()) {
+      send(SUMMANDS, new Record<>(key, list, at));
+    }
     return aggregate.getDigest();
+  }
+
+  private static Summands list(RoundId id, ShardId shard, List<Summand> parts) {
+    return new Summands(
+        id.runId(),
+        id.round(),
+        shard.kind(),
+        shard.shard(),
+        parts.stream().map(s -> new Contribution(s.reference().getAgentId(), s.offset())).toList());
   }
 
   /** The contributors' records for every shard of this partition, in the order of their offsets. */
@@ -509,10 +525,10 @@ public final class ShardAggregator extends TaskProcessor {
       RoundId id,
       RoundClosed closed,
       ShardId shard,
-      List<Summand> parts,
+      Summands list,
       Accumulator sum,
       long totalWeight) {
-
+    boolean isListApart = closed.getSummary() != null;
     AggregateShard aggregate =
         new AggregateShard(
             id.runId(),
@@ -527,10 +543,9 @@ public final class ShardAggregator extends TaskProcessor {
             sum.size(),
             sum.result(closed),
             totalWeight,
-            parts.stream()
-                .map(s -> new Contribution(s.reference().getAgentId(), s.offset()))
-                .toList(),
-            ByteBuffer.allocate(0));
+            isListApart ? List.of() : list.getContributions(),
+            ByteBuffer.allocate(0),
+            isListApart ? ContentDigest.of(list) : ByteBuffer.allocate(0));
     aggregate.setDigest(ContentDigest.of(aggregate));
     return aggregate;
   }

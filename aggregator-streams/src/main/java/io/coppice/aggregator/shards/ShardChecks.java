@@ -8,6 +8,7 @@ import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ShardValues;
+import io.coppice.run.ledger.ShortLedger;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DroppedSum;
@@ -189,7 +190,9 @@ public final class ShardChecks {
 
   /** Checks a closed round before it is aggregated. */
   static Optional<Fault> close(String runId, RoundClosed closed) {
-    if (!ContentDigest.of(runId, closed).equals(closed.getDigest())) {
+    if (!ShortLedger.digest(runId, closed).equals(closed.getDigest())
+        || (closed.getSummary() != null
+            && !closed.getSummary().equals(ShortLedger.summary(closed)))) {
       return fault(RejectReason.DIGEST_MISMATCH, "The digest does not match the content.");
     }
     if (closed.getDeltaShards() < 1

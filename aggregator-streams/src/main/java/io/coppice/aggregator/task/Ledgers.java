@@ -16,6 +16,8 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -25,6 +27,9 @@ import org.slf4j.LoggerFactory;
 
 /** The state of runs according to their ledgers, from which a task rebuilds its store. */
 public final class Ledgers {
+
+  /** The topics with ledgers. */
+  public static final List<Topic> TOPICS = List.of(Topic.ROUNDS, Topic.ROSTERS);
 
   private static final Logger log = LoggerFactory.getLogger(Ledgers.class);
 
@@ -45,6 +50,10 @@ public final class Ledgers {
   private final Map<ByteBuffer, Definition> definitions = new HashMap<>();
   private final Map<String, RunState> runs = new TreeMap<>();
   private final Set<String> unreadable = new TreeSet<>();
+
+  /** The runs that have only a short ledger in the topic that is being read. */
+  private final Set<String> shortened = new HashSet<>();
+
   private long latest;
 
   /** Starts without runs; {@link #read} adds them. Not thread-safe. */
@@ -61,11 +70,14 @@ public final class Ledgers {
    * @throws RegistryException if the registry does not answer
    */
   public void read(History history, int partition) {
-    // The end comes first, so that the definitions of all these entries are found.
-    long end = history.offsets(Topic.ROUNDS, partition).stable();
-    if (end > 0) {
+    // The ends come first, so that the definitions of all these entries are found.
+    Map<Topic, History.Offsets> ends = history.offsets(TOPICS, partition);
+    if (ends.values().stream().anyMatch(end -> end.stable() > 0)) {
       history.readSince(Topic.RUNS, partition, 0).forEach(this::define);
-      history.read(Topic.ROUNDS, partition, 0, end).forEach(this::take);
+      for (Topic topic : TOPICS) {
+        history.read(topic, partition, 0, ends.get(topic).stable()).forEach(this::take);
+        shortened.clear();
+      }
       definitions.clear();
     }
   }
@@ -102,7 +114,7 @@ public final class Ledgers {
   private void take(RawRecord record) {
     String runId = key(record);
     // A coordinator always sets the sequence header, so somebody else wrote this entry.
-    if (record.sequence().isEmpty() || unreadable.contains(runId)) {
+    if (record.sequence().isEmpty() || unreadable.contains(runId) || shortened.contains(runId)) {
       return;
     }
     try {
@@ -110,6 +122,10 @@ public final class Ledgers {
       RunState run = runs.containsKey(runId) ? runs.get(runId) : accepted(entry);
       if (!run.run().id().equals(runId) || !entry.getRunId().equals(runId)) {
         throw new IllegalArgumentException("The entry belongs to another run.");
+      }
+      if (record.topic() != run.run().ledger()) {
+        shortened.add(runId);
+        return;
       }
       run.apply(entry);
       runs.put(runId, run);

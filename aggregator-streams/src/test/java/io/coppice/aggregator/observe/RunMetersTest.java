@@ -71,6 +71,7 @@ class RunMetersTest {
             0,
             ByteBuffer.allocate(0),
             List.of(),
+            null,
             null));
   }
 

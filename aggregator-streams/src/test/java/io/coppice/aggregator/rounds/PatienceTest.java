@@ -207,7 +207,7 @@ class PatienceTest {
     void restart() {
       coordinator =
           new RunCoordinator(
-              run, store, (entry, _) -> ledger.add(entry), new Sizing(1, 1, Optional.empty()));
+              run, store, (entry, _, _) -> ledger.add(entry), new Sizing(1, 1, Optional.empty()));
     }
 
     RunState state() {

@@ -572,7 +572,8 @@ class ShardAggregatorTest {
             0,
             ByteBuffer.allocate(0),
             List.of(),
-            dropped);
+            dropped,
+            null);
     closed.setUnblindings(unblindings);
     closed.setDigest(ContentDigest.of(RUN, closed));
     byte[] value = serdes.closes.serialize("closes", new LedgerEntry(RUN, closed));

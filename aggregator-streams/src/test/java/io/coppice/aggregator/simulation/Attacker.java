@@ -41,7 +41,8 @@ final class Attacker {
   private static final List<Topic> PARTNERS_TOPICS =
       List.of(Topic.AGENTS, Topic.UPDATES, Topic.SUBMISSIONS, Topic.SUBMISSIONS, Topic.RUNS);
 
-  private static final List<Topic> EVIDENCE = List.of(Topic.ROUNDS, Topic.AGGREGATES, Topic.MASKS);
+  private static final List<Topic> EVIDENCE =
+      List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.AGGREGATES, Topic.SUMMANDS, Topic.MASKS);
 
   /** Nothing shows who wrote to these, so a well-formed change would be a valid statement. */
   private static final List<Topic> TRUSTED_TOPICS =

@@ -1,6 +1,7 @@
 package io.coppice.aggregator.simulation;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.engine.aggregation.IntegerSum;
@@ -8,6 +9,7 @@ import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Agent;
+import io.coppice.run.ledger.AgentDuty;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
@@ -71,6 +73,9 @@ import java.util.stream.Stream;
  * They help the aggregator no more than the real ones. An agent sends an update once, and again
  * only after a rejection. So a run never ends if the aggregator forgets something.
  *
+ * In a large open run, only the short ledger tells them when to send an update or to join again.
+ * Like an owner, they look at the whole ledger only to repair a rejected update.
+ *
  * Keys and pads follow from the seed, so that a history can be replayed bit for bit.
  */
 final class SimulatedRun {
@@ -103,6 +108,12 @@ final class SimulatedRun {
   private final Map<String, ByteBuffer> sent = new HashMap<>();
 
   private final Set<String> rejected = new HashSet<>();
+
+  /** What the agents of a large open run know. */
+  private final RunState shown;
+
+  private final Map<String, AgentDuty> duties = new HashMap<>();
+  private final Set<String> mustJoin = new HashSet<>(HONEST);
   private FoldedRound folded;
   private boolean hasSentMask;
 
@@ -112,12 +123,14 @@ final class SimulatedRun {
     this.random = random;
     this.run = RunDefinition.of(definition, log.now);
     this.state = new RunState(run);
+    this.shown = RunState.ofRounds(run);
+    HONEST.forEach(id -> duties.put(id, new AgentDuty(run, id)));
     this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
     this.decider = MaskPolicy.named(definition.getPruning().getPolicy()).begin(run);
     log.write(Topic.RUNS, run.id(), definition);
   }
 
-  /** An open or private run, with or without pruning, sampling, clipping and large rounds. */
+  /** An open or private run, small or large, with or without pruning, sampling and clipping. */
   static TrainingRun definition(String id, Random random) {
     TrainingRun.Builder run = TrainingRun.newBuilder(AggregatorDriver.run(id));
     run.setRounds(2 + random.nextInt(3));
@@ -127,11 +140,13 @@ final class SimulatedRun {
     if (random.nextInt(3) == 0) {
       return makePrivate(run, random);
     }
-    switch (random.nextInt(6)) {
+    if (random.nextInt(3) == 0) {
+      run.getParticipation().setExpectedAgents(RunDefinition.LARGE_AGENTS);
+    }
+    switch (random.nextInt(5)) {
       case 0 -> run.getParticipation().setParticipants(2);
-      case 1 -> run.getParticipation().setExpectedAgents(50);
-      case 2 -> run.getTraining().setClip(true);
-      case 3 -> {
+      case 1 -> run.getTraining().setClip(true);
+      case 2 -> {
         run.getPruning().setPolicy("prunefl");
         run.setInitialPruning(AggregatorDriver.initialPruning());
       }
@@ -181,7 +196,11 @@ final class SimulatedRun {
 
   /** Reads what is new in the log. */
   void follow() {
-    read(Topic.ROUNDS, LedgerEntry.class, this::take);
+    read(run.ledger(), LedgerEntry.class, this::take);
+    if (run.hasShortLedger()) {
+      read(Topic.ROUNDS, LedgerEntry.class, this::takeShort);
+      assertThat(shown.seal()).as("the seal of the short ledger").isEqualTo(state.seal());
+    }
     read(Topic.SUBMISSIONS, UpdateSubmitted.class, fold::onSubmission);
     read(Topic.AGGREGATES, AggregateShard.class, fold::onAggregate);
     read(Topic.IMPORTANCE, AggregateShard.class, fold::onAggregate);
@@ -208,7 +227,8 @@ final class SimulatedRun {
       case LedgerEvent.Rejected(var e)
           when e.getReason() != RejectReason.BAD_SIGNATURE
               && e.getReason() != RejectReason.DUPLICATE -> {
-        if (sent.remove(e.getAgentId(), e.getSubmissionDigest())) {
+        boolean wasInVain = run.hasShortLedger() && e.getReason() == RejectReason.NOT_A_PARTICIPANT;
+        if (sent.remove(e.getAgentId(), e.getSubmissionDigest()) && !wasInVain) {
           rejected.add(e.getAgentId());
         }
       }
@@ -220,6 +240,18 @@ final class SimulatedRun {
       }
       default -> {}
     }
+  }
+
+  private void takeShort(LedgerEntry entry) {
+    shown.apply(entry);
+    LedgerEvent event = LedgerEvent.of(entry);
+    duties.forEach(
+        (id, duty) -> {
+          duty.take(event);
+          if (event instanceof LedgerEvent.Closed(var closed) && duty.mayBeMissing(closed)) {
+            mustJoin.add(id);
+          }
+        });
   }
 
   // Writing
@@ -275,6 +307,10 @@ final class SimulatedRun {
     if (state.isOver()) {
       return;
     }
+    if (run.hasShortLedger() && duties.containsKey(id)) {
+      actOnShortLedger(id, duties.get(id));
+      return;
+    }
     Agent agent = state.agents().get(id);
     boolean isAbsent =
         PARTNERS.contains(id)
@@ -288,6 +324,26 @@ final class SimulatedRun {
       update(id, _ -> {})
           .ifPresent(
               update -> {
+                sent.put(id, ContentDigest.of(update.submission()));
+                log.write(update);
+              });
+    }
+  }
+
+  private void actOnShortLedger(String id, AgentDuty duty) {
+    if (rejected.remove(id)) {
+      // Its owner restarts it.
+      AgentDuty fresh = new AgentDuty(run, id);
+      log.forEach(run, Topic.ROUNDS, LedgerEntry.class, (_, e) -> fresh.take(LedgerEvent.of(e)));
+      duties.put(id, fresh);
+      mustJoin.add(id);
+    } else if (mustJoin.remove(id)) {
+      log.write(Topic.AGENTS, LogKeys.agent(run.id(), id), joined(id));
+    } else if (shown.phase() == Phase.ROUND_OPEN && duty.owes(shown.round())) {
+      update(id, _ -> {})
+          .ifPresent(
+              update -> {
+                duty.sent(shown.round());
                 sent.put(id, ContentDigest.of(update.submission()));
                 log.write(update);
               });

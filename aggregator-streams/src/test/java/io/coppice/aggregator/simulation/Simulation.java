@@ -45,7 +45,7 @@ final class Simulation {
 
   private static final int MAX_HEALING_STEPS = 300;
   private static final List<Topic> OUTPUT =
-      List.of(Topic.ROUNDS, Topic.AGGREGATES, Topic.IMPORTANCE);
+      List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.AGGREGATES, Topic.IMPORTANCE, Topic.SUMMANDS);
   private static final List<String> SENDERS =
       Stream.concat(SimulatedRun.HONEST.stream(), SimulatedRun.PARTNERS.stream()).toList();
 

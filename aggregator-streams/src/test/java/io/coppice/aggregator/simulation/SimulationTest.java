@@ -72,7 +72,7 @@ class SimulationTest {
 
   private static void print(Simulation history) {
     List<String> lines = new ArrayList<>(history.trace);
-    for (Topic topic : List.of(Topic.ROUNDS, Topic.SUBMISSIONS, Topic.REJECTS)) {
+    for (Topic topic : List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.SUBMISSIONS, Topic.REJECTS)) {
       history.log.all(topic).forEach(record -> lines.add(history.log.describe(record)));
     }
     lines.stream()

@@ -194,8 +194,8 @@ class BadInputTest {
           prune TMP/file                         | TMP/file is not JSON: it breaks off, or has a mistake, in line 1.
           prune TMP/unclosed.json                | TMP/unclosed.json is not JSON: it breaks off, or has a mistake, in line 1.
           prune TMP/empty.json                   | TMP/empty.json: layers is missing, or has the wrong type.
-          tail nothing --dir TMP                 | There is no topic 'nothing'; choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
-          tail rounds masks ticks --dir TMP      | There is no topic 'ticks'; choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
+          tail nothing --dir TMP                 | There is no topic 'nothing'; choose from runs, commands, agents, updates, submissions, rounds, rosters, aggregates, importance, summands, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
+          tail rounds masks ticks --dir TMP      | There is no topic 'ticks'; choose from runs, commands, agents, updates, submissions, rounds, rosters, aggregates, importance, summands, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
           tail --round 3-1 --dir TMP             | --round is 3-1; it must be a round from -1 (initial pruning) on, or a range such as 10-12.
           tail --limit 0 --dir TMP               | --limit is 0; it must be at least 1.
           tail rounds --dir TMP                  | --dir TMP has no log of a demo or a comparison.

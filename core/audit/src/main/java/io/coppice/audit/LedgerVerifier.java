@@ -7,6 +7,7 @@ import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.OutOfOrderException;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.ledger.ShortLedger;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
@@ -37,15 +38,16 @@ import java.util.Optional;
 final class LedgerVerifier implements AutoCloseable {
 
   /** How often the end of a growing ledger is read again before the ledger counts as cut off. */
-  private static final int LOOKS = 6;
+  static final int LOOKS = 6;
 
-  private static final Duration PAUSE = Duration.ofMillis(500);
+  static final Duration PAUSE = Duration.ofMillis(500);
 
   private final RunDefinition run;
   private final EvidenceSource source;
   private final int partition;
   private final PeekingCursor entries;
   private final CommandVerifier commands;
+  private final ShortLedgerVerifier shown;
   private final RunState state;
 
   private long lastOffset = -1;
@@ -61,7 +63,8 @@ final class LedgerVerifier implements AutoCloseable {
     this.state = new RunState(run);
     this.partition = LogKeys.runPartition(run.id(), source.partitions(Topic.ROUNDS));
     this.commands = new CommandVerifier(source, run);
-    this.entries = new PeekingCursor(source.read(run, Topic.ROUNDS, partition));
+    this.entries = new PeekingCursor(source.read(run, run.ledger(), partition));
+    this.shown = new ShortLedgerVerifier(source, run, partition);
   }
 
   /**
@@ -97,7 +100,7 @@ final class LedgerVerifier implements AutoCloseable {
    */
   boolean hasGrown() throws InterruptedException {
     for (int look = 0; look < LOOKS; look++) {
-      try (RecordCursor more = source.readFrom(run, Topic.ROUNDS, partition, lastOffset + 1)) {
+      try (RecordCursor more = source.readFrom(run, run.ledger(), partition, lastOffset + 1)) {
         if (more.next().isPresent()) {
           return true;
         }
@@ -108,6 +111,18 @@ final class LedgerVerifier implements AutoCloseable {
       Thread.sleep(PAUSE);
     }
     return false;
+  }
+
+  /**
+   * Checks, at the end of the ledger, that agents were shown nothing else.
+   *
+   * @throws Violation if they were
+   */
+  void checkNothingElseShown() throws InterruptedException {
+    Optional<LogRecord> more = shown.next();
+    if (more.isPresent() && (finished != null || !hasGrown())) {
+      throw Violation.at(more.get(), "", "Agents were shown an entry that the ledger lacks.");
+    }
   }
 
   /** Partition of the ledger. */
@@ -158,6 +173,7 @@ final class LedgerVerifier implements AutoCloseable {
             .map(contributors -> ContentDigest.of(run.id(), contributors))
             .orElse(ByteBuffer.allocate(0));
     checkChain(record, event);
+    Optional<LedgerEntry> copy = ShortLedger.copy(state, entry);
     try {
       state.apply(entry);
     } catch (OutOfOrderException e) {
@@ -181,17 +197,21 @@ final class LedgerVerifier implements AutoCloseable {
               excluded.getAgentId(),
               excluded.getReason(),
               excluded.getIssuer());
-      case LedgerEvent.Closed(var closed) -> {
-        List<Rejection> before = rejections;
-        rejections = new ArrayList<>();
-        return Optional.of(
-            new ClosedRound(record, closed, before, agentsBefore, named, firstOpenedAt));
-      }
       case LedgerEvent.Finished(var end) -> {
         finished = end;
         finishedRecord = record;
       }
-      case LedgerEvent.Joined _, LedgerEvent.KeeperJoined _, LedgerEvent.Named _ -> {}
+      case LedgerEvent.Joined _,
+          LedgerEvent.KeeperJoined _,
+          LedgerEvent.Named _,
+          LedgerEvent.Closed _ -> {}
+    }
+    copy.ifPresent(expected -> shown.verify(record, expected));
+    if (event instanceof LedgerEvent.Closed(var closed)) {
+      List<Rejection> before = rejections;
+      rejections = new ArrayList<>();
+      return Optional.of(
+          new ClosedRound(record, closed, before, agentsBefore, named, firstOpenedAt));
     }
     return Optional.empty();
   }
@@ -286,5 +306,6 @@ final class LedgerVerifier implements AutoCloseable {
   @Override
   public void close() {
     entries.close();
+    shown.close();
   }
 }

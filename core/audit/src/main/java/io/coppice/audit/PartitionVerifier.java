@@ -15,6 +15,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.Summands;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
@@ -59,6 +60,7 @@ final class PartitionVerifier implements AutoCloseable {
 
   private PeekingCursor aggregates;
   private PeekingCursor importance;
+  private PeekingCursor summands;
   private PeekingCursor updates;
   private final ShardValues values = new ShardValues();
 
@@ -68,11 +70,17 @@ final class PartitionVerifier implements AutoCloseable {
   private static final class Recomputed {
     private final LogRecord record;
     private final AggregateShard aggregate;
+    private final List<Contribution> contributions;
     private final ShardSum sum;
 
-    Recomputed(LogRecord record, AggregateShard aggregate, RunDefinition run) {
+    Recomputed(
+        LogRecord record,
+        AggregateShard aggregate,
+        List<Contribution> contributions,
+        RunDefinition run) {
       this.record = record;
       this.aggregate = aggregate;
+      this.contributions = contributions;
       this.sum =
           ShardSum.of(
               aggregate.getKind(), aggregate.getValueCount(), run.encoding(aggregate.getKind()));
@@ -145,6 +153,10 @@ final class PartitionVerifier implements AutoCloseable {
     openImportance();
     aggregates.expectEnd("The run has no further aggregate.");
     importance.expectEnd("The run has no further aggregate.");
+    if (run.hasShortLedger()) {
+      openSummands();
+      summands.expectEnd("The run has no further aggregate.");
+    }
   }
 
   private void openAggregates() {
@@ -156,6 +168,12 @@ final class PartitionVerifier implements AutoCloseable {
   private void openImportance() {
     if (importance == null) {
       importance = new PeekingCursor(source.read(run, Topic.IMPORTANCE, partition));
+    }
+  }
+
+  private void openSummands() {
+    if (summands == null) {
+      summands = new PeekingCursor(source.read(run, Topic.SUMMANDS, partition));
     }
   }
 
@@ -182,7 +200,8 @@ final class PartitionVerifier implements AutoCloseable {
       }
       AggregateShard aggregate = PeekingCursor.value(next.get(), AggregateShard.class);
       check(next.get(), aggregate, kind, own.get(i), round);
-      found.add(new Recomputed(next.get(), aggregate, run));
+      found.add(
+          new Recomputed(next.get(), aggregate, contributions(next.get(), aggregate, round), run));
       cursor.next();
     }
   }
@@ -217,14 +236,48 @@ final class PartitionVerifier implements AutoCloseable {
     if (aggregate.getEncoding() != run.aggregateEncoding(kind)) {
       throw Violation.at(record, "encoding", "The round has another encoding.");
     }
+  }
+
+  /** The updates in an aggregate. A large open run lists them in a record of their own. */
+  private List<Contribution> contributions(
+      LogRecord record, AggregateShard aggregate, RoundEvidence round) {
+    if (!run.hasShortLedger()) {
+      return inOrder(record, aggregate.getContributions());
+    }
+    openSummands();
+    LogRecord listed =
+        summands
+            .next()
+            .orElseThrow(
+                () ->
+                    new Pending(
+                        Violation.missing(
+                            Topic.SUMMANDS,
+                            partition,
+                            "The summands of %s are missing.",
+                            record.position())));
+    Summands list = PeekingCursor.value(listed, Summands.class);
+    if (!ContentDigest.of(list).equals(aggregate.getSummandsDigest())
+        || !list.getRunId().equals(run.id())
+        || list.getRound() != aggregate.getRound()
+        || list.getKind() != aggregate.getKind()
+        || list.getShard() != aggregate.getShard()) {
+      throw Violation.at(listed, "", "These are not the summands of %s.", record.position());
+    }
+    Violation.throwIf(listed, ModelRules.contributions(round.closed(), list.getContributions()));
+    return inOrder(listed, list.getContributions());
+  }
+
+  private static List<Contribution> inOrder(LogRecord record, List<Contribution> contributions) {
     long last = -1;
-    for (Contribution contribution : aggregate.getContributions()) {
+    for (Contribution contribution : contributions) {
       if (contribution.getOffset() <= last) {
         throw Violation.at(
             record, "contributions", "They must be in ascending order of their offsets.");
       }
       last = contribution.getOffset();
     }
+    return contributions;
   }
 
   // Updates
@@ -232,7 +285,7 @@ final class PartitionVerifier implements AutoCloseable {
   private long sum(RoundEvidence round, List<Recomputed> found) {
     TreeMap<Long, Summand> wanted = new TreeMap<>();
     for (Recomputed aggregate : found) {
-      for (Contribution contribution : aggregate.aggregate.getContributions()) {
+      for (Contribution contribution : aggregate.contributions) {
         if (wanted.put(contribution.getOffset(), new Summand(aggregate, contribution)) != null) {
           throw Violation.at(
               aggregate.record,
@@ -360,7 +413,7 @@ final class PartitionVerifier implements AutoCloseable {
 
   @Override
   public void close() {
-    Stream.of(aggregates, importance, updates)
+    Stream.of(aggregates, importance, summands, updates)
         .filter(Objects::nonNull)
         .forEach(PeekingCursor::close);
   }

@@ -63,7 +63,7 @@ public final class RoundReader implements AutoCloseable {
     this.source = source;
     this.run = run;
     this.last = run.firstRound() - 1;
-    this.ledger = PeekingCursor.ofRun(source, run, Topic.ROUNDS);
+    this.ledger = PeekingCursor.ofRun(source, run, run.ledger());
     this.masks = PeekingCursor.ofRun(source, run, Topic.MASKS);
     this.deltas = PeekingCursor.ofShards(source, run, Topic.AGGREGATES);
     this.uploads = PeekingCursor.ofShards(source, run, Topic.IMPORTANCE);

@@ -405,6 +405,7 @@ public final class RunVerifier {
 
     private void verifyEnd() throws InterruptedException {
       submissions.verifyTrailing(ledger.trailingRejections(), ledger.agents());
+      ledger.checkNothingElseShown();
       RunFinished end = ledger.finished();
       if (end == null) {
         checkNotCutOff();
@@ -475,7 +476,7 @@ public final class RunVerifier {
 
     private Violation cutOff(String but) {
       return Violation.missing(
-          Topic.ROUNDS,
+          run.ledger(),
           ledger.partition(),
           "The ledger ends with round %d, but %s.",
           lastRound,
@@ -500,7 +501,7 @@ public final class RunVerifier {
   private void checkSeal() {
     if (options.seal().isPresent() && !sealFound) {
       throw Violation.missing(
-          Topic.ROUNDS,
+          run.ledger(),
           LogKeys.runPartition(run.id(), source.partitions(Topic.ROUNDS)),
           "No entry up to round %d has the digest %s; this is another log, or it was cut off.",
           lastRound,

@@ -42,9 +42,7 @@ final class ShardDefaults {
     }
     int shards =
         Math.clamp(
-            run.layout().size() / MIN_VALUES,
-            1,
-            run.isLarge() ? SHARDS_OF_LARGE_RUNS : SHARDS);
+            run.layout().size() / MIN_VALUES, 1, run.isLarge() ? SHARDS_OF_LARGE_RUNS : SHARDS);
     int values = Math.ceilDiv(run.layout().size(), shards * BLOCK_VALUES) * BLOCK_VALUES;
     if (shards > 1 && values < run.shards().valuesPerShard()) {
       draft.choose(SHARD_VALUES, values, "several aggregators can share the sums of a round");

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.RunDefinition;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 
@@ -9,6 +8,7 @@ import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;

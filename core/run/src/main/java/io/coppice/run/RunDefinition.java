@@ -516,6 +516,19 @@ public record RunDefinition(
     return Math.max(asked, agents.getExpectedAgents()) >= LARGE_AGENTS;
   }
 
+  /**
+   * Whether agents read a ledger and aggregates without lists of agents. Private runs never do,
+   * because their agents check the keepers and the contributors.
+   */
+  public boolean hasShortLedger() {
+    return isLarge() && !isPrivate();
+  }
+
+  /** The topic that has the run's whole ledger. Agents always read {@link Topic#ROUNDS}. */
+  public Topic ledger() {
+    return hasShortLedger() ? Topic.ROSTERS : Topic.ROUNDS;
+  }
+
   /** Where a shard is in a topic by shard with so many partitions. */
   public int partitionOf(int shard, int partitions) {
     return LogKeys.shardPartition(id(), shard, partitions);

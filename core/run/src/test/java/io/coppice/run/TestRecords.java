@@ -102,6 +102,7 @@ public final class TestRecords {
         0,
         ByteBuffer.allocate(0),
         List.of(),
+        null,
         null);
   }
 
@@ -127,7 +128,8 @@ public final class TestRecords {
               Encoding.FLOAT32.encode(values, shards.from(s), count),
               1L,
               List.of(new Contribution("a", 0L)),
-              NONE));
+              NONE,
+              ByteBuffer.allocate(0)));
     }
     return blocks;
   }

@@ -80,7 +80,7 @@ final class WrittenRun implements AutoCloseable {
   private void ledger(Object event) {
     LedgerEntry entry = new LedgerEntry(run.id(), event);
     state.apply(entry);
-    writer.sendByRun(Topic.ROUNDS, log.serdes().rounds, run.id(), entry);
+    writer.sendByRun(run.ledger(), log.serdes().rounds, run.id(), entry);
   }
 
   private void metric(Object event) {

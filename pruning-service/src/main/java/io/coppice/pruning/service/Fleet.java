@@ -27,7 +27,7 @@ final class Fleet {
    * with the key that the ledger accepted count.
    */
   static Collection<AgentJoined> of(EventLog log, RunDefinition run) {
-    Map<String, Agent> accepted = log.state(run).agents();
+    Map<String, Agent> accepted = log.stateWithAgents(run).agents();
     SortedMap<String, AgentJoined> newest = new TreeMap<>();
     log.read(run, Topic.AGENTS, run.since(), entry -> take(entry, log, run, accepted, newest));
     return newest.values();

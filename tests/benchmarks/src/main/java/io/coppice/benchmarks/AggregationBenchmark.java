@@ -105,6 +105,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
           runs.add(new GeneratedRun(log, "run-" + i, given));
         }
         reader.followFromStart(Topic.ROUNDS);
+        reader.followFromStart(Topic.ROSTERS);
         reader.followFromStart(Topic.AGGREGATES);
         return measure(runs, reader, agents * runCount);
       } finally {

@@ -152,7 +152,7 @@ final class GeneratedRun implements AutoCloseable {
     writer.commit();
   }
 
-  /** Takes a record of {@code rounds}, {@code aggregates} or {@code submissions}, of any run. */
+  /** Takes a record of a ledger, {@code aggregates} or {@code submissions}, of any run. */
   void read(LogReader.Entry entry) {
     if (!LogKeys.isOfRun(entry.key(), run.id())) {
       return;
@@ -281,9 +281,10 @@ final class GeneratedRun implements AutoCloseable {
 
   /** Moves a basis to the round that is open after an entry. A rejection ends the benchmark. */
   static void follow(Basis basis, LogReader.Entry entry, LogSerdes serdes) {
-    if (entry.topic() == Topic.ROUNDS) {
+    if (entry.topic() == Topic.ROUNDS || entry.topic() == Topic.ROSTERS) {
       switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
         case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());
+        case Object _ when entry.topic() == Topic.ROSTERS -> {} // rounds has a copy
         case RoundClosed closed -> basis.setClosed(closed.getDigest());
         case RoundOpened opened -> basis.setFirstRound(opened.getRound());
         default -> {}

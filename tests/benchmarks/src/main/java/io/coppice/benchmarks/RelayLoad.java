@@ -170,6 +170,7 @@ public final class RelayLoad {
         threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joining)));
       }
       reader.followFromStart(Topic.ROUNDS);
+      reader.followFromStart(Topic.ROSTERS);
       Basis basis = GeneratedRun.basis(run);
       awaitRound(reader, log.serdes(), basis, rounds);
       long begin = System.nanoTime();

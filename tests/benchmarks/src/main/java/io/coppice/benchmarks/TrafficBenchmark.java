@@ -187,7 +187,8 @@ public final class TrafficBenchmark implements Callable<Integer> {
       List.of(settings).forEach(given::set);
       run = keep(new GeneratedRun(log, "benchmark", given, key, Set.of(agent, keeper)));
       reader = keep(new LogReader(log.cluster()));
-      List.of(Topic.ROUNDS, Topic.AGGREGATES, Topic.METRICS).forEach(reader::followFromStart);
+      List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.AGGREGATES, Topic.METRICS)
+          .forEach(reader::followFromStart);
       start(way, agent, "agent", "--id=" + agent, "--data=" + data);
       if (given.get(Settings.PRIVACY).orElseThrow()) {
         reader.followFromStart(Topic.SUBMISSIONS);

@@ -54,6 +54,9 @@ class BundleTest {
   /** Two agents, because a sum of two numbers is the same in either order. */
   private static final Participation BOTH = new Participation(2, 2, Definitions.NO_DEADLINE, null);
 
+  /** Only networks from a file have models, and only large runs have the others. */
+  private static final List<Topic> UNUSED = List.of(Topic.MODELS, Topic.ROSTERS, Topic.SUMMANDS);
+
   @TempDir private Path directory;
 
   private static LocalCluster cluster;
@@ -121,7 +124,7 @@ class BundleTest {
           assertThat(records(bundle, run, topic)).as(topic.suffix()).isEqualTo(expected);
           assertThat(expected.isEmpty())
               .as("%s is empty", topic.suffix())
-              .isEqualTo(topic == Topic.MODELS); // only networks from a file have models
+              .isEqualTo(UNUSED.contains(topic));
         }
       }
       assertThat(records(bundle, run, Topic.SUBMISSIONS))

@@ -86,7 +86,15 @@ final class Proof {
     ByteBuffer previous = ByteBuffer.allocate(0);
     for (RoundClosed round : log.closed()) {
       assertThat(round.getPreviousDigest()).isEqualTo(previous);
-      assertThat(round.getDigest()).isEqualTo(ContentDigest.of(run.id(), round));
+      RoundClosed covered = RoundClosed.newBuilder(round).build();
+      if (run.hasShortLedger()) {
+        assertThat(round.getSummary().getListsDigest())
+            .isEqualTo(
+                ContentDigest.ofValues("RoundLists", round.getContributors(), round.getFactors()));
+        covered.setContributors(List.of());
+        covered.setFactors(List.of());
+      }
+      assertThat(round.getDigest()).isEqualTo(ContentDigest.of(run.id(), covered));
       previous = round.getDigest();
       closed.put(round.getRound(), round);
     }
@@ -164,14 +172,14 @@ final class Proof {
             u ->
                 contributors.put(
                     u.getKeeper(), new Contributor(u.getKeeper(), 1L, u.getSubmissionDigest())));
-    assertThat(aggregate.getContributions())
+    assertThat(log.contributions(aggregate))
         .isSortedAccordingTo(Comparator.comparingLong(Contribution::getOffset))
         .extracting(Contribution::getAgentId)
         .containsExactlyInAnyOrderElementsOf(contributors.keySet());
 
     double[] sum = new double[aggregate.getValueCount()];
     long[] numbers = new long[sum.length];
-    for (Contribution contribution : aggregate.getContributions()) {
+    for (Contribution contribution : log.contributions(aggregate)) {
       UpdateShard update =
           updates.get(new LogPosition(Topic.UPDATES, partition, contribution.getOffset()));
       Contributor contributor = contributors.get(contribution.getAgentId());

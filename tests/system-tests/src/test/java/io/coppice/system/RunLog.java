@@ -6,6 +6,8 @@ import io.coppice.run.log.LogPosition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contribution;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
@@ -14,6 +16,7 @@ import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunFinished;
+import io.coppice.schemas.Summands;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
@@ -153,6 +156,15 @@ final class RunLog implements AutoCloseable {
     return both;
   }
 
+  /** The updates in an aggregate, wherever the run lists them. */
+  List<Contribution> contributions(AggregateShard aggregate) {
+    return values(Topic.SUMMANDS, Summands.class).stream()
+        .filter(list -> ContentDigest.of(list).equals(aggregate.getSummandsDigest()))
+        .map(Summands::getContributions)
+        .findFirst()
+        .orElse(aggregate.getContributions());
+  }
+
   List<MaskPublished> masks() {
     return values(Topic.MASKS, MaskPublished.class);
   }
@@ -168,7 +180,7 @@ final class RunLog implements AutoCloseable {
 
   /** Events of the ledger of one type, in order. */
   <E> List<E> events(Class<E> type) {
-    return values(Topic.ROUNDS, LedgerEntry.class).stream()
+    return values(run.ledger(), LedgerEntry.class).stream()
         .map(LedgerEntry::getEvent)
         .filter(type::isInstance)
         .map(type::cast)
@@ -177,7 +189,7 @@ final class RunLog implements AutoCloseable {
 
   /** The last event of the ledger. */
   Object lastEvent() {
-    List<LedgerEntry> ledger = values(Topic.ROUNDS, LedgerEntry.class);
+    List<LedgerEntry> ledger = values(run.ledger(), LedgerEntry.class);
     return ledger.isEmpty() ? "none" : ledger.getLast().getEvent();
   }
 

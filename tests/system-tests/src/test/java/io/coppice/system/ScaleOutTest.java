@@ -87,7 +87,7 @@ class ScaleOutTest {
           .hasSize(SHARDS)
           .allSatisfy(
               sum ->
-                  assertThat(sum.getContributions())
+                  assertThat(log.contributions(sum))
                       .extracting(Contribution::getAgentId)
                       .hasSize(AGENTS)
                       .doesNotHaveDuplicates());

@@ -8,6 +8,7 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogRecord;
+import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
@@ -17,6 +18,7 @@ import io.coppice.schemas.RecordMutator;
 import io.coppice.schemas.RecordMutator.Mutant;
 import io.coppice.schemas.RecordMutator.Raw;
 import io.coppice.schemas.RecordSerde;
+import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -90,6 +92,14 @@ class VerifierMutantsTest {
     assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
   }
 
+  @Test
+  void reportsEveryHarmfulMutantOfALargeRun() throws Exception {
+    TrainingRun.Builder large = draft("large");
+    large.getParticipation().setExpectedAgents(RunDefinition.LARGE_AGENTS);
+    train(large.build());
+    assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
+  }
+
   private static TrainingRun.Builder draft(String id) {
     return TestRuns.tiny(id, 4, new Participation(3, 3, Definitions.NO_DEADLINE, null));
   }
@@ -99,6 +109,10 @@ class VerifierMutantsTest {
     for (String agent : AGENTS) {
       keys.put(agent, cluster.keys(agent));
       cluster.startAgent(run, agent);
+    }
+    if (run.isLarge()) {
+      cluster.await(run, "all have joined", log -> log.events(AgentAccepted.class).size() == 3);
+      cluster.kafka().command(run.id(), RunAction.RESUME, "", "");
     }
     cluster.finish(run);
     original = cluster.evidence(run);

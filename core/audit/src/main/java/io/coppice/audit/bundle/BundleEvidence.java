@@ -157,7 +157,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
       }
       forEach(
           own.get(),
-          Topic.ROUNDS,
+          own.get().ledger(),
           LedgerEntry.class,
           (record, _) -> head[0] = LedgerHead.after(head[0], record, own.get()));
     } catch (UnreadableLogException e) {

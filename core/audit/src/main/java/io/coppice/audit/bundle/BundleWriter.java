@@ -1,12 +1,15 @@
 package io.coppice.audit.bundle;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.ShortLedger;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Summands;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -99,6 +102,9 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
     private LedgerHead head;
     private long lastOfLedger = -1;
 
+    /** Entries of the ledger whose copy in the short ledger is still to be exported. */
+    private long copiesDue;
+
     /** Whether the ledger has grown since it was copied; null until that is checked. */
     private Boolean grown;
 
@@ -115,9 +121,9 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
     }
 
     BundleManifest export() throws IOException {
-      copy(Topic.ROUNDS);
+      copy(run.ledger());
       for (Topic topic : partitions.keySet()) {
-        if (topic != Topic.ROUNDS) {
+        if (topic != run.ledger()) {
           copy(topic);
         }
       }
@@ -155,24 +161,37 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
     }
 
     private void takeHead(LogRecord record) {
-      if (record.topic() == Topic.ROUNDS) {
+      boolean isCopied = record.value() instanceof LedgerEntry entry && ShortLedger.keeps(entry);
+      if (record.topic() == run.ledger()) {
         lastOfLedger = record.offset();
+        head = LedgerHead.after(head, record, run);
+        copiesDue += isCopied ? 1 : 0;
+      } else if (record.topic() == Topic.ROUNDS) {
+        copiesDue--;
       }
-      head = LedgerHead.after(head, record, run);
     }
 
-    /** Whether a record is an aggregate of a round that closed after the ledger was copied. */
+    /** Whether a record results from an entry that came after the ledger was copied. */
     private boolean isAheadOfLedger(LogRecord record) {
-      return record.value() instanceof AggregateShard aggregate
-          && (head == null || (!head.finished() && aggregate.getRound() > head.round()))
-          && ledgerHasGrown();
+      boolean isAhead =
+          switch (record.value()) {
+            case AggregateShard aggregate -> isAfterHead(aggregate.getRound());
+            case Summands list -> isAfterHead(list.getRound());
+            case LedgerEntry _ -> record.topic() != run.ledger() && copiesDue <= 0;
+            case null, default -> false;
+          };
+      return isAhead && ledgerHasGrown();
+    }
+
+    private boolean isAfterHead(int round) {
+      return head == null || (!head.finished() && round > head.round());
     }
 
     /** If it has not, later aggregates prove that the ledger was cut off. */
     private boolean ledgerHasGrown() {
       if (grown == null) {
         int partition = LogKeys.runPartition(run.id(), partitions.get(Topic.ROUNDS));
-        try (RecordCursor more = source.readFrom(run, Topic.ROUNDS, partition, lastOfLedger + 1)) {
+        try (RecordCursor more = source.readFrom(run, run.ledger(), partition, lastOfLedger + 1)) {
           grown = more.next().isPresent();
         }
       }

@@ -23,7 +23,6 @@ import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.Topic;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -76,7 +75,7 @@ public record RoundExplainer(EvidenceSource source, RunDefinition run) {
     List<Integer> closed = new ArrayList<>();
     source.forEach(
         run,
-        Topic.ROUNDS,
+        run.ledger(),
         LedgerEntry.class,
         (_, entry) -> {
           if (LedgerEvent.of(entry) instanceof LedgerEvent.Closed(var round)) {

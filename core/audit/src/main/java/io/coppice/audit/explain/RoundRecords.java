@@ -49,7 +49,7 @@ final class RoundRecords {
    * @throws IllegalStateException if the log lacks the round's end or its mask
    */
   RoundRecords(EvidenceSource source, RunDefinition run, int round) {
-    source.forEach(run, Topic.ROUNDS, LedgerEntry.class, (at, entry) -> take(at, entry, round));
+    source.forEach(run, run.ledger(), LedgerEntry.class, (at, entry) -> take(at, entry, round));
     if (closed == null) {
       throw new IllegalStateException(
           "The ledger of run " + run.id() + " does not close round " + round + ".");

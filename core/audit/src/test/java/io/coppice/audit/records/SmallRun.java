@@ -135,6 +135,7 @@ public final class SmallRun {
             0,
             ByteBuffer.allocate(0),
             List.of(),
+            null,
             null);
     closed.setDigest(ContentDigest.of(run.id(), closed));
     log.add(Topic.ROUNDS, 0, run.id(), new LedgerEntry(run.id(), closed));
@@ -159,7 +160,8 @@ public final class SmallRun {
               Encoding.FLOAT32.encode(active, shards.from(s), length),
               100L,
               List.of(),
-              NONE);
+              NONE,
+              ByteBuffer.allocate(0));
       shard.setDigest(ContentDigest.of(shard));
       log.add(
           Topic.AGGREGATES,

@@ -32,7 +32,8 @@ public final class ClientSelection {
         .toList();
   }
 
-  private static long rank(long seed, int round, String agent) {
+  /** An agent's place in the draw of a round. The lowest ranks are asked. */
+  static long rank(long seed, int round, String agent) {
     return SplitMix64.seed(seed, round, SplitMix64.seed(agent));
   }
 }

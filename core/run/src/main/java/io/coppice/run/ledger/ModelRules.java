@@ -114,7 +114,10 @@ public final class ModelRules {
           shard.getShards(),
           values);
     }
-    long weight = closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
+    long weight =
+        run.hasShortLedger()
+            ? closed.getSummary().getTotalWeight()
+            : closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
     if (shard.getTotalWeight() != weight) {
       return inField(
           "totalWeight",
@@ -123,9 +126,19 @@ public final class ModelRules {
           shard.getTotalWeight(),
           weight);
     }
+    if (!run.hasShortLedger()) {
+      return contributions(closed, shard.getContributions());
+    }
+    return shard.getContributions().isEmpty()
+        ? Optional.empty()
+        : inField("contributions", MALFORMED, "A large open run has them in topic summands.");
+  }
+
+  /** Why a list of summands does not fit its closed round; empty if it does. */
+  public static Optional<Fault> contributions(
+      RoundClosed closed, List<Contribution> contributions) {
     List<String> due = summands(closed).stream().map(Contributor::getAgentId).sorted().toList();
-    List<String> summed =
-        shard.getContributions().stream().map(Contribution::getAgentId).sorted().toList();
+    List<String> summed = contributions.stream().map(Contribution::getAgentId).sorted().toList();
     return summed.equals(due)
         ? Optional.empty()
         : inField(

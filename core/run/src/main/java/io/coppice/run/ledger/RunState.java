@@ -23,6 +23,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.RoundSummary;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
@@ -39,6 +40,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -99,6 +101,9 @@ public final class RunState {
   private final SortedMap<String, Agent> agents;
   private final SortedMap<String, Participant> participants;
 
+  /** Whether the entries come from a {@link ShortLedger}, so that no agent is known. */
+  private boolean isShort;
+
   /** The last contributors that keepers were given; null before the first. */
   private ContributorsNamed named;
 
@@ -132,6 +137,13 @@ public final class RunState {
     this.agents = agents;
     this.participants = participants;
     this.named = named;
+  }
+
+  /** The state before the first entry in topic {@code rounds}, which may be a short ledger. */
+  public static RunState ofRounds(RunDefinition run) {
+    RunState state = new RunState(run);
+    state.isShort = run.hasShortLedger();
+    return state;
   }
 
   /** The progress before the first ledger entry. */
@@ -173,6 +185,9 @@ public final class RunState {
 
   /** All agents that have joined, by id. Do not change the map. */
   public SortedMap<String, Agent> agents() {
+    if (isShort) {
+      throw new IllegalStateException("A short ledger does not list the agents.");
+    }
     return agents;
   }
 
@@ -259,6 +274,7 @@ public final class RunState {
         accepts == (phase() == Phase.DEFINED),
         "event",
         accepts ? "The run is already accepted." : "The ledger must start with RunAccepted.");
+    expect(!isShort || ShortLedger.keeps(entry), "event", "A short ledger has no such entry.");
     silent = List.of();
     switch (event) {
       case LedgerEvent.Accepted _ -> progress.setPhase(Phase.STARTING);
@@ -473,11 +489,16 @@ public final class RunState {
         run.maskVersionIn(due),
         run.uploadsIn(due) ? "" : "out");
     expect(
-        !opened.getParticipants().isEmpty()
-            && agents.keySet().containsAll(opened.getParticipants()),
+        isShort
+            || (!opened.getParticipants().isEmpty()
+                && agents.keySet().containsAll(opened.getParticipants())),
         "participants",
         "Round %d asks agents that have not joined.",
         due);
+    expect(
+        isShort || opened.getHighestRank() == null,
+        "highestRank",
+        "Only a short ledger asks agents by their rank.");
     boolean initial = RunDefinition.isInitialPruning(due);
     if (!again || initial) {
       participants.clear();
@@ -495,7 +516,7 @@ public final class RunState {
     progress.setMaskVersion(opened.getMaskVersion());
     progress.setImportance(opened.getImportance());
     progress.setParticipants(participants.size());
-    progress.setAsked(initial ? participants.firstKey() : null);
+    progress.setAsked(initial && !isShort ? participants.firstKey() : null);
     progress.setDeadlineAt(opened.getDeadlineAt().toEpochMilli());
     progress.setDue(false);
   }
@@ -591,9 +612,15 @@ public final class RunState {
         closed.getFactors().size() == factors, "factors", "The round needs %d factors.", factors);
     expectLink(closed.getPreviousDigest());
     expect(
-        closed.getDigest().equals(ContentDigest.of(run.id(), closed)),
+        closed.getDigest().equals(ShortLedger.digest(run.id(), closed)),
         "digest",
         "The digest does not match the content.");
+    expect(
+        isShort
+            ? closed.getSummary() != null
+            : Objects.equals(closed.getSummary(), summary(closed)),
+        "summary",
+        "The summary does not match the round's contributors and factors.");
     expect(
         closed.getMaskVersion() == progress.getMaskVersion()
             && closed.getImportance() == progress.getImportance(),
@@ -622,6 +649,8 @@ public final class RunState {
       }
       participants.clear();
       progress.setVoidRounds(closed.getVoided() == 0 ? 0 : progress.getVoidRounds() + 1);
+    } else if (isShort) {
+      participants.clear();
     } else {
       settle(closed.getReason(), closed.getContributors(), closed.getClosedAt());
     }
@@ -629,6 +658,11 @@ public final class RunState {
     progress.setLastDigest(closed.getDigest());
     progress.setClosedDeltaShards(closed.getDeltaShards());
     progress.setClosedImportanceShards(closed.getImportanceShards());
+  }
+
+  /** Null unless the run has a short ledger. */
+  private RoundSummary summary(RoundClosed closed) {
+    return run.hasShortLedger() ? ShortLedger.summary(closed) : null;
   }
 
   private void drop(RoundClosed closed) {
@@ -813,6 +847,10 @@ public final class RunState {
   }
 
   private void exclude(AgentExcluded event) {
+    if (isShort) {
+      expectRound(event.getRound());
+      return;
+    }
     String id = event.getAgentId();
     RunAction action = event.getReadmitted() ? RunAction.READMIT : RunAction.EXCLUDE;
     expectNone(refusal(action, id), "agentId");
@@ -920,7 +958,8 @@ public final class RunState {
             asked,
             at,
             at.plusMillis(deadlineMillis),
-            absentKeepers()));
+            absentKeepers(),
+            null));
   }
 
   /**
@@ -1016,8 +1055,10 @@ public final class RunState {
             voided,
             deltasDigest,
             factors(contributors),
-            dropped);
-    closed.setDigest(ContentDigest.of(run.id(), closed));
+            dropped,
+            null);
+    closed.setSummary(summary(closed));
+    closed.setDigest(ShortLedger.digest(run.id(), closed));
     return closed;
   }
 

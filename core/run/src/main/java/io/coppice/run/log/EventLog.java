@@ -332,17 +332,28 @@ public record EventLog(
         });
   }
 
-  /** A run's state after the ledger that the log has now. */
+  /** A run's present state as its agents see it. In a large open run, it lacks the agents. */
   public RunState state(RunDefinition run) {
-    RunRecords records = new RunRecords(serdes, run, ignored -> {}); // followers log them
+    RunRecords records = rounds(run);
     read(run, Topic.ROUNDS, run.since(), records::ledger);
     return records.state();
   }
 
-  /** The states of several runs, in their order. Reads the ledgers in one pass. */
+  /** A run's present state after its whole ledger. */
+  public RunState stateWithAgents(RunDefinition run) {
+    RunRecords records = new RunRecords(serdes, run, ignored -> {});
+    read(run, run.ledger(), run.since(), records::ledger);
+    return records.state();
+  }
+
+  private RunRecords rounds(RunDefinition run) {
+    return new RunRecords(serdes, RunState.ofRounds(run), 1, ignored -> {}); // followers log them
+  }
+
+  /** Like {@link #state} for several runs, in their order. Reads the ledgers in one pass. */
   public List<RunState> states(List<RunDefinition> runs) {
     Map<String, RunRecords> records = new LinkedHashMap<>();
-    runs.forEach(run -> records.put(run.id(), new RunRecords(serdes, run, ignored -> {})));
+    runs.forEach(run -> records.put(run.id(), rounds(run)));
     try (LogReader reader = reader()) {
       runs.stream()
           .mapToLong(RunDefinition::searchedSince)

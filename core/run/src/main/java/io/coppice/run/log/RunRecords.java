@@ -37,15 +37,22 @@ public final class RunRecords {
   private int nextMask;
 
   /**
+   * @param state before the first entry of the ledger that will be read
    * @param shardPartitions number of partitions of the topics by shard
    * @param ignored gets every record that is skipped
    */
   public RunRecords(
-      LogSerdes serdes, RunDefinition run, int shardPartitions, IgnoredRecord.Listener ignored) {
+      LogSerdes serdes, RunState state, int shardPartitions, IgnoredRecord.Listener ignored) {
     this.serdes = serdes;
     this.ignored = ignored;
-    this.checks = new RecordChecks(run, shardPartitions);
-    this.state = new RunState(run);
+    this.checks = new RecordChecks(state.run(), shardPartitions);
+    this.state = state;
+  }
+
+  /** For readers of the whole ledger, or of none. */
+  public RunRecords(
+      LogSerdes serdes, RunDefinition run, int shardPartitions, IgnoredRecord.Listener ignored) {
+    this(serdes, new RunState(run), shardPartitions, ignored);
   }
 
   /** For readers that need no topics by shard. */

@@ -118,12 +118,15 @@ public final class RunFollower implements AutoCloseable {
     this.reader = log.reader(run.id());
     this.ignored = new IgnoredLog(listener::ignored);
     int shardPartitions = reader.partitions(Topic.AGGREGATES);
-    this.records = new RunRecords(log.serdes(), run, shardPartitions, ignored);
+    boolean needsAgents = detail == FoldDetail.DECISIONS;
+    RunState state = needsAgents ? new RunState(run) : RunState.ofRounds(run);
+    this.records = new RunRecords(log.serdes(), state, shardPartitions, ignored);
     this.fold = new ModelFold(run, detail, lastRound, listener::folded, ignored);
     this.runPartition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     this.start = start;
     long since = run.searchedSince();
-    reader.followSince(List.of(Topic.ROUNDS, Topic.MASKS), runPartition, since);
+    Topic ledger = needsAgents ? run.ledger() : Topic.ROUNDS;
+    reader.followSince(List.of(ledger, Topic.MASKS), runPartition, since);
     if (start == Start.NEWEST_CHECKPOINT) {
       reader.followNewest(Topic.CHECKPOINTS, since);
       // A relay lists keys without their values. Brokers cannot, so the offsets must be guessed.
@@ -217,7 +220,7 @@ public final class RunFollower implements AutoCloseable {
 
   private void take(Entry entry) {
     switch (entry.topic()) {
-      case ROUNDS -> records.ledger(entry).ifPresent(this::takeLedger);
+      case ROUNDS, ROSTERS -> records.ledger(entry).ifPresent(this::takeLedger);
       case MASKS ->
           records
               .mask(entry)

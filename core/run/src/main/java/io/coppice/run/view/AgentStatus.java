@@ -11,7 +11,6 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.RunRecords;
 import io.coppice.schemas.RejectReason;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.keys.PublicKeys;
 import java.util.ArrayList;
@@ -40,7 +39,7 @@ public final class AgentStatus {
     AgentStatus status = new AgentStatus(agentId);
     RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());
     log.read(
-        run, Topic.ROUNDS, run.since(), entry -> records.ledger(entry).ifPresent(status::take));
+        run, run.ledger(), run.since(), entry -> records.ledger(entry).ifPresent(status::take));
     return status.sentences(run, records.state().agents().get(agentId));
   }
 

@@ -69,8 +69,6 @@ import java.util.stream.Stream;
  */
 public final class RunView implements AutoCloseable {
 
-  private static final List<Topic> TOPICS = List.of(Topic.ROUNDS, Topic.MASKS, Topic.METRICS);
-
   /** Goes with the score of a round that {@link #isChosenByScore}. */
   public static final String CHOSEN_BY_SCORE =
       "The same test data chose the round, so expect a slightly lower score on new data.";
@@ -167,7 +165,7 @@ public final class RunView implements AutoCloseable {
   public RunView(EventLog log, RunDefinition run) {
     this(log.serdes(), run, log.reader(run.id()), log::runs);
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
-    reader.followSince(TOPICS, partition, run.searchedSince());
+    reader.followSince(topics(List.of(run)), partition, run.searchedSince());
   }
 
   /**
@@ -204,13 +202,18 @@ public final class RunView implements AutoCloseable {
               : new LogReader(log.cluster())) {
         runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, log::runs)));
         long since = runs.stream().mapToLong(RunDefinition::searchedSince).min().orElseThrow();
-        reader.followSince(TOPICS, since);
+        reader.followSince(topics(runs), since);
         EventLog.readToEnd(
             reader,
             entry -> Optional.ofNullable(views.get(entry.key())).ifPresent(v -> v.take(entry)));
       }
     }
     return List.copyOf(views.values());
+  }
+
+  private static List<Topic> topics(List<RunDefinition> runs) {
+    Stream<Topic> ledgers = runs.stream().map(RunDefinition::ledger).distinct();
+    return Stream.concat(ledgers, Stream.of(Topic.MASKS, Topic.METRICS)).toList();
   }
 
   /** Reads new records. Waits if there are none. */
@@ -247,8 +250,9 @@ public final class RunView implements AutoCloseable {
    */
   public Optional<?> take(Entry entry) {
     switch (entry.topic()) {
-      case ROUNDS -> {
-        Optional<LedgerEvent> event = records.ledger(entry);
+      case ROUNDS, ROSTERS -> {
+        Optional<LedgerEvent> event =
+            entry.topic() == run.ledger() ? records.ledger(entry) : Optional.empty();
         event.ifPresent(this::take);
         return event;
       }

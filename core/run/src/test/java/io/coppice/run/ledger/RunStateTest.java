@@ -487,7 +487,7 @@ class RunStateTest {
 
   private void open(String... agents) {
     int round = run.phase() == ROUND_OPEN ? run.round() : run.round() + 1;
-    apply(new RoundOpened(round, 0, false, List.of(agents), OPENED, DEADLINE, List.of()));
+    apply(new RoundOpened(round, 0, false, List.of(agents), OPENED, DEADLINE, List.of(), null));
   }
 
   private void reject(String agent) {

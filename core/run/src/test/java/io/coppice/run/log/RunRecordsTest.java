@@ -114,7 +114,8 @@ class RunRecordsTest {
             List.of("a"),
             Instant.EPOCH,
             Instant.EPOCH,
-            List.of()));
+            List.of(),
+            null));
   }
 
   private LedgerEntry closed(int round, ByteBuffer previous) {

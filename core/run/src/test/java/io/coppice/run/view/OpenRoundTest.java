@@ -16,7 +16,7 @@ class OpenRoundTest {
 
   private static final RoundOpened ROUND =
       new RoundOpened(
-          7, 0, false, List.of("a", "b", "c", "d"), Instant.EPOCH, Instant.EPOCH, List.of());
+          7, 0, false, List.of("a", "b", "c", "d"), Instant.EPOCH, Instant.EPOCH, List.of(), null);
 
   private int submissions;
 

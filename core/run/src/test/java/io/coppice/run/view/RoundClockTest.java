@@ -29,7 +29,7 @@ class RoundClockTest {
   void twoAgentsJoinAndCloseARound() {
     join("a", 0);
     join("b", 1);
-    take(new RoundOpened(0, 0, false, List.of("a", "b"), at(10), at(99), List.of()));
+    take(new RoundOpened(0, 0, false, List.of("a", "b"), at(10), at(99), List.of(), null));
     close(0, 13, "a", "b");
   }
 
@@ -67,12 +67,13 @@ class RoundClockTest {
             0,
             ByteBuffer.allocate(0),
             List.of(),
+            null,
             null));
   }
 
   @Test
   void laterRoundsStartWhenThePreviousOneCloses() {
-    take(new RoundOpened(1, 0, false, List.of("a", "b"), at(14), at(99), List.of()));
+    take(new RoundOpened(1, 0, false, List.of("a", "b"), at(14), at(99), List.of(), null));
     close(1, 18, "a", "b");
     assertThat(clock.seconds(0)).isEqualTo(3);
     assertThat(clock.seconds(1)).isEqualTo(5);

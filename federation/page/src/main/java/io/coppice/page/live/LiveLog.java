@@ -21,8 +21,8 @@ import java.util.stream.Collectors;
 
 /**
  * Follows a log for any number of browsers. A single reader reads the topics {@code runs}, {@code
- * rounds}, {@code masks} and {@code metrics}, and submissions from the oldest open round on. It
- * never reads updates.
+ * rounds}, {@code rosters}, {@code masks} and {@code metrics}, and submissions from the oldest open
+ * round on. It never reads updates.
  */
 public final class LiveLog implements AutoCloseable {
 
@@ -96,6 +96,8 @@ public final class LiveLog implements AutoCloseable {
         readToEnd(reader, Topic.RUNS);
         reader.followFromStart(Topic.ROUNDS);
         readToEnd(reader, Topic.ROUNDS);
+        reader.followFromStart(Topic.ROSTERS);
+        readToEnd(reader, Topic.ROSTERS);
         reader.followFromStart(Topic.MASKS);
         reader.followFromStart(Topic.METRICS);
         reader.followSince(List.of(Topic.SUBMISSIONS), state.openSince());

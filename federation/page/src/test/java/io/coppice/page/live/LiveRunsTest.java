@@ -148,7 +148,7 @@ class LiveRunsTest {
   private void ledger(Object event) {
     LedgerEntry entry = new LedgerEntry("run", event);
     state.apply(entry);
-    take(Topic.ROUNDS, serdes.rounds, entry);
+    take(state.run().ledger(), serdes.rounds, entry);
   }
 
   private <T extends SpecificRecord> void take(Topic topic, RecordSerde<T> serde, T record) {

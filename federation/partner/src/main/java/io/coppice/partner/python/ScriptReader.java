@@ -99,7 +99,9 @@ public final class ScriptReader {
 
   private List<RawValue> wantedEvents(EvidenceSource source, RunDefinition run) {
     Topic topic = Topic.valueOf(task.text("topic").orElseThrow().toUpperCase(Locale.ROOT));
-    return events(source, run, topic, task.text("kind").orElseThrow()).stream()
+    // Scripts expect the contributors, which a short ledger lacks.
+    Topic whole = topic == Topic.ROUNDS ? run.ledger() : topic;
+    return events(source, run, whole, task.text("kind").orElseThrow()).stream()
         .map(Pipe::json)
         .toList();
   }

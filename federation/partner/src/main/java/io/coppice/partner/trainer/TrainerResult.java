@@ -11,6 +11,7 @@ import io.coppice.keeper.KeeperService;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.UnreadableLogException;
@@ -253,7 +254,7 @@ public final class TrainerResult {
             || state.isVoid()
             || partner.keeper.refuses(run.id())
             || !partner.home.sets().retired(PartnerSets.keepers(run)).isEmpty();
-    boolean hasBegun = state.closedRounds() > 0 || !state.participants().isEmpty();
+    boolean hasBegun = state.phase() != Phase.DEFINED && state.phase() != Phase.STARTING;
     return !isHalted
         && (partner.agent.activeRunIds().contains(run.id()) || (hasBegun && canSpareAgent(run)));
   }
