@@ -19,8 +19,10 @@ import io.coppice.schemas.RecordMutator.Mutant;
 import io.coppice.schemas.RecordMutator.Raw;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateShard;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Fuzzing;
 import io.coppice.testing.Partners;
@@ -174,6 +176,7 @@ class VerifierMutantsTest {
             || sameContent(record, inserted)
             || isSameDefinitionElsewhere(record, inserted)
             || isMissingCheckpoint(inserted)
+            || differsOnlyInHints(record, inserted)
             || hasOnlyOtherPositions(record, inserted);
     if (!harmless) {
       missed.add(what);
@@ -189,6 +192,18 @@ class VerifierMutantsTest {
     return inserted.partition() == record.partition()
         && LogKeys.isOfRun(inserted.key(), run.id())
         && record.value().equals(inserted.value());
+  }
+
+  /** No decision depends on the issuer's clock, or on the optional copy of a signature. */
+  private static boolean differsOnlyInHints(LogRecord record, LogRecord inserted) {
+    return switch (inserted.value()) {
+      case RunCommand after when record.value() instanceof RunCommand before ->
+          before.equals(RunCommand.newBuilder(after).setIssuedAt(before.getIssuedAt()).build());
+      case UpdateShard after when record.value() instanceof UpdateShard before ->
+          before.getSigned() != null
+              && before.equals(UpdateShard.newBuilder(after).setSigned(before.getSigned()).build());
+      case null, default -> false;
+    };
   }
 
   /** Readers look for definitions in all partitions. */
