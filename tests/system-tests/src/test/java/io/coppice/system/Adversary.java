@@ -93,6 +93,18 @@ final class Adversary implements AutoCloseable {
     this.random = new Random(seed);
   }
 
+  /** Ends each partition of the checkpoints with many records of another run. */
+  void buryCheckpoints() {
+    String topic = kafka.cluster().name(Topic.CHECKPOINTS);
+    byte[] key = "another-run/0".getBytes(StandardCharsets.UTF_8);
+    for (int partition = 0; partition < producer.partitionsFor(topic).size(); partition++) {
+      for (int i = 0; i < 100; i++) {
+        producer.send(new ProducerRecord<>(topic, partition, key, new byte[1]));
+      }
+    }
+    producer.flush();
+  }
+
   /** Reads the new records of the log, and writes so many mutants of all that it has read. */
   void write(int mutants) throws InterruptedException {
     log.readOn();

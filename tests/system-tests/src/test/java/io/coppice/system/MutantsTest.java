@@ -113,6 +113,8 @@ class MutantsTest {
       }
       assertThat(follower.fold().nextRound()).isEqualTo(run.lastRound() + 1);
     }
+    // Otherwise the follower would find the newest checkpoint at once, and skip all mutants.
+    adversary.buryCheckpoints();
     try (RunFollower follower = new RunFollower(cluster.kafka(), run, FoldDetail.MODEL, listener)) {
       while (!follower.isCaughtUp()) {
         follower.poll(Duration.ofMillis(250));

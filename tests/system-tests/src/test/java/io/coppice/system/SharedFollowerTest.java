@@ -1,5 +1,11 @@
 package io.coppice.system;
 
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.CheckpointShard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -116,6 +122,36 @@ class SharedFollowerTest {
 
     finishWithCheckpoints(cluster, "later-checkpoints");
     assertThat(startOf(log, run)).as("after the checkpoints of another run").isEqualTo(3);
+  }
+
+  @Test
+  void prefersTheFirstCheckpointToALaterCopyWithOtherValues(LocalCluster cluster) throws Exception {
+    RunDefinition run = finishWithCheckpoints(cluster, "forged-checkpoint");
+    EventLog log = cluster.kafka();
+    Checkpoints.Checkpoint last = Checkpoints.newest(log, run).orElseThrow();
+    float[] zeros = new float[last.values().length];
+    String topic = log.cluster().name(Topic.CHECKPOINTS);
+    try (var producer =
+        new KafkaProducer<>(
+            log.cluster().kafka(), new StringSerializer(), new ByteArraySerializer())) {
+      int partitions = producer.partitionsFor(topic).size();
+      for (CheckpointShard shard :
+          Checkpoints.cut(run, 3, last.maskVersion(), zeros, last.aggregatePositions())) {
+        producer.send(
+            new ProducerRecord<>(
+                topic,
+                run.partitionOf(shard.getShard(), partitions),
+                LogKeys.checkpoint(run.id(), shard.getShard()),
+                log.serdes().checkpoints.serialize(topic, shard)));
+      }
+    }
+
+    try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, new Told())) {
+      while (!follower.isCaughtUp()) {
+        follower.poll(POLL);
+      }
+      assertThat(follower.fold().checkpoint()).isEqualTo(last.values());
+    }
   }
 
   private static RunDefinition finishWithCheckpoints(LocalCluster cluster, String id)

@@ -142,6 +142,11 @@ public final class LogReader implements AutoCloseable {
     return hasSkipped;
   }
 
+  /** Whether a record had the last offset of its partition, which a transaction's never has. */
+  public boolean isLast(Entry entry) {
+    return entry.offset() == ends.get(new Place(entry.topic(), entry.partition())) - 1;
+  }
+
   private void follow(Stream<Place> places, long timestamp) {
     follow(source.offsets(places.toList(), timestamp));
   }

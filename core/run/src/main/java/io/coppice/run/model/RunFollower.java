@@ -83,6 +83,9 @@ public final class RunFollower implements AutoCloseable {
   /** Whether older checkpoints were left unread, in the hope that the last one is this run's. */
   private boolean hasSkippedCheckpoints;
 
+  /** Whether a partition of checkpoints ends outside a transaction, so with a stranger's record. */
+  private boolean hasStrayCheckpoint;
+
   /**
    * Follows from the newest checkpoint. A run that only sums is followed from its start, because
    * its checkpoint is larger than all its aggregates.
@@ -130,8 +133,10 @@ public final class RunFollower implements AutoCloseable {
     if (start == Start.NEWEST_CHECKPOINT) {
       reader.followNewest(Topic.CHECKPOINTS, since);
       // A relay lists keys without their values. Brokers cannot, so the offsets must be guessed.
+      // A service that decides reads them all, because its mistakes would stay in the log.
       hasSkippedCheckpoints =
           !log.cluster().isRelayed()
+              && detail != FoldDetail.DECISIONS
               && reader.skipToLast(Topic.CHECKPOINTS, checkpointShards(shardPartitions));
     }
   }
@@ -196,26 +201,36 @@ public final class RunFollower implements AutoCloseable {
   /** Reads and folds new records. Waits if there are none. */
   public void poll(Duration atMost) {
     for (Entry entry : reader.poll(atMost)) {
+      hasStrayCheckpoint |= entry.topic() == Topic.CHECKPOINTS && reader.isLast(entry);
       if (LogKeys.isOfRun(entry.key(), run.id())) {
         bytesRead += entry.traffic();
         take(entry);
       }
     }
     if (!fold.hasModel()) {
-      checkpoints.latestId().ifPresent(id -> fold.forgetBefore(id.round(), id.maskVersion()));
-      if (reader.hasReachedEnd(Topic.CHECKPOINTS) && reader.hasReachedEnd(Topic.MASKS)) {
-        if (hasSkippedCheckpoints && checkpoints.latestId().isEmpty()) {
-          hasSkippedCheckpoints = false; // another run has written since, or a writer has crashed
-          reader.followNewest(Topic.CHECKPOINTS, run.searchedSince());
-        } else {
-          startPoint().ifPresent(this::startFrom);
-        }
-      }
+      seekStart();
     }
     if (fold.hasEnded()) {
       reader.unfollow(Topic.AGGREGATES);
     }
     aggregatePositions.forEach(position -> position.forgetBefore(fold.nextRound()));
+  }
+
+  private void seekStart() {
+    if (!hasSkippedCheckpoints) {
+      checkpoints.latestId().ifPresent(id -> fold.forgetBefore(id.round(), id.maskVersion()));
+    }
+    if (!reader.hasReachedEnd(Topic.CHECKPOINTS) || !reader.hasReachedEnd(Topic.MASKS)) {
+      return;
+    }
+    if (hasSkippedCheckpoints && (hasStrayCheckpoint || checkpoints.latestId().isEmpty())) {
+      // Somebody else has written since. Start over, because the first shard in its place counts.
+      hasSkippedCheckpoints = false;
+      checkpoints = new Checkpoints.Collector(this::isMaskKnown);
+      reader.followNewest(Topic.CHECKPOINTS, run.searchedSince());
+    } else {
+      startPoint().ifPresent(this::startFrom);
+    }
   }
 
   private void take(Entry entry) {
