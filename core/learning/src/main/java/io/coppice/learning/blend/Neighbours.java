@@ -4,6 +4,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
 /**
@@ -20,7 +21,15 @@ public final class Neighbours {
 
   private static final int MAX_ROWS = 5000;
 
+  /** Enough blocks that a file sorted by its label has most classes in both parts. */
+  private static final int BLOCKS = 25;
+
   private Neighbours() {}
+
+  /** Chooses a fifth of so many rows in a few unbroken blocks, so that neighbours stay together. */
+  public static IntPredicate heldOutBlocks(int rows) {
+    return row -> (long) row * BLOCKS / rows % 5 == 2;
+  }
 
   /**
    * Whether most measurements change slowly from row to row, although no column names people or

@@ -97,8 +97,8 @@ public record Personalisation(
             + " rows."),
     ALIKE_NEIGHBOURS(
         "The common model was not blended with your own models, because neighbouring rows are"
-            + " alike, so random rows would flatter them. Add a column with times, or with the ids"
-            + " of the people or machines.");
+            + " alike, so random rows would flatter them. If a column identifies people or machines,"
+            + " write 'together: COLUMN' in data.yaml. Otherwise add such a column, or one with times.");
 
     /** The reason and the remedy, for people. */
     public final String text;
@@ -162,7 +162,9 @@ public record Personalisation(
         data -> data.preprocess(common.data(), common.architecture().stack().input());
     Dataset rows = preprocess.apply(own);
     Dataset all = RareValueSuppression.clipOutliers(sample(rows));
-    Datasets.Parts parts = holdOut(all);
+    boolean areAlike = Neighbours.areAlike(rows, common.data().columns());
+    // Random rows would let the own blend overfit, and so exaggerate what joining gave.
+    Datasets.Parts parts = areAlike ? holdOutBlocks(all) : holdOut(all);
     Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all);
     Blender.Blends scored = test.isPresent() ? found.onAll() : found.trial();
     Tested tested =
@@ -174,7 +176,7 @@ public record Personalisation(
     if (rows.size() < MIN_BLENDED_ROWS) {
       return keep(common, alone, Skipped.FEW_ROWS, tested);
     }
-    if (Neighbours.areAlike(rows, common.data().columns())) {
+    if (areAlike) {
       return keep(common, alone, Skipped.ALIKE_NEIGHBOURS, tested);
     }
     Own blended =
@@ -192,6 +194,11 @@ public record Personalisation(
     }
     IntStream drawn = new Random(0).ints(0, rows.size()).distinct().limit(MAX_BLENDED_ROWS);
     return rows.subset(drawn.sorted().toArray());
+  }
+
+  private static Datasets.Parts holdOutBlocks(Dataset all) {
+    IntPredicate isHeldOut = Neighbours.heldOutBlocks(all.size());
+    return new Datasets.Parts(all.where(isHeldOut.negate()), all.where(isHeldOut), true);
   }
 
   private static Datasets.Parts holdOut(Dataset all) {

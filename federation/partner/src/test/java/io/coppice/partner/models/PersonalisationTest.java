@@ -149,6 +149,26 @@ class PersonalisationTest {
     assertThat(found.report()).anyMatch(line -> line.startsWith("These scores are too high"));
   }
 
+  /** Each machine has a random label, so only its other rows give that label away. */
+  @Test
+  void nearCopiesNeitherBlendNorFlatterThePartnerAlone() throws IOException {
+    List<String> lines = new ArrayList<>(List.of("a,b,label"));
+    for (int machine = 0; machine < 50; machine++) {
+      double a = random.nextGaussian();
+      double b = random.nextGaussian();
+      String label = random.nextBoolean() ? "ill" : "well";
+      for (int row = 0; row < 20; row++) {
+        lines.add(random.nextGaussian(a, 0.01) + "," + random.nextGaussian(b, 0.01) + "," + label);
+      }
+    }
+    Path file = Files.write(directory.resolve("machines.csv"), lines);
+    Personalisation found = blend(Datasets.open(file, Split.TRAIN), null);
+
+    assertThat(found.skipped()).contains(Skipped.ALIKE_NEIGHBOURS);
+    assertThat(found.model()).isSameAs(blendable);
+    assertThat(found.alone()).isLessThan(0.9);
+  }
+
   @Test
   void tooFewRowsAreNotBlended() throws IOException {
     Personalisation found = blend(patients(Personalisation.MIN_BLENDED_ROWS - 1, false), null);
