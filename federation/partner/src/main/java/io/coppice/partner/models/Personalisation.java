@@ -80,8 +80,8 @@ public record Personalisation(
     TrainedModel aloneModel,
     TrainedModel model) {
 
-  /** With fewer training rows, the held-out fifth is too small to weigh the members of a blend. */
-  static final int MIN_BLENDED_ROWS = 100;
+  /** With fewer training rows, a blend scored over 0.01 below the common model (docs/results.md). */
+  static final int MIN_BLENDED_ROWS = 150;
 
   /** Of larger tables, a blend learns from a random sample, and is scored on one. */
   static final int MAX_BLENDED_ROWS = 20_000;

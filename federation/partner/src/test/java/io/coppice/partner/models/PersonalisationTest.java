@@ -125,7 +125,7 @@ class PersonalisationTest {
 
   @Test
   void smallSiteLikeTheOthersGainsFromTheCommonModel() throws IOException {
-    Personalisation found = blend(patients(120, true), patients(3000, true));
+    Personalisation found = blend(patients(160, true), patients(3000, true));
 
     assertThat(found.gain().orElseThrow().low()).isPositive();
     assertThat(found.report()).noneMatch(line -> line.contains("Joining added nothing"));
