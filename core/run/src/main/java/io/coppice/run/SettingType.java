@@ -1,7 +1,9 @@
 package io.coppice.run;
 
 import io.coppice.schemas.TrainingRun;
+import java.math.BigDecimal;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -44,6 +46,9 @@ public record SettingType<T>(
       BiFunction<T, TrainingRun, ?> resolver,
       Predicate<Object> allows,
       Function<Object, String> writer) {}
+
+  private static final List<String> PREFIXES = List.of("", "k", "M", "G");
+  private static final long MAX_AMOUNT = 1_000_000_000_000_000L;
 
   private static final Pattern NO_FILE = Pattern.compile("(?!)");
 
@@ -154,6 +159,33 @@ public record SettingType<T>(
 
   public static String word(Object constant) {
     return constant.toString().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  /**
+   * A positive amount with a decimal prefix, such as {@code 1.5M}.
+   *
+   * @param unit must follow the prefix, so that a size without a unit is not taken for bytes
+   */
+  public static SettingType<Long> amount(String words, String unit) {
+    Pattern amount = Pattern.compile("(?i)(\\d{1,15}(?:\\.\\d{1,9})?) ?([kMG]?)" + unit);
+    return of(
+        words,
+        text -> {
+          Matcher form = amount.matcher(text);
+          if (!form.matches()) {
+            return null;
+          }
+          int zeros =
+              3 * PREFIXES.indexOf(form.group(2).toUpperCase(Locale.ROOT).replace('K', 'k'));
+          return (long) new BigDecimal(form.group(1)).movePointRight(zeros).doubleValue();
+        },
+        value -> value >= 1 && value <= MAX_AMOUNT,
+        value -> {
+          int prefix = Math.min((Long.toString(value).length() - 1) / 3, PREFIXES.size() - 1);
+          return BigDecimal.valueOf(value, 3 * prefix).stripTrailingZeros().toPlainString()
+              + PREFIXES.get(prefix)
+              + unit;
+        });
   }
 
   /** A duration in milliseconds, written as {@code 60s}. */

@@ -35,6 +35,8 @@ public final class RunOptions implements IModelTransformer {
               Map.entry("--learning-rate", Settings.LEARNING_RATE),
               Map.entry("--local-steps", Settings.LOCAL_STEPS),
               Map.entry("--max-density", Settings.MAX_DENSITY),
+              Map.entry("--max-macs", Settings.MAX_MACS),
+              Map.entry("--max-size", Settings.MAX_SIZE),
               Map.entry("--max-width", Settings.MAX_WIDTH),
               Map.entry("--model", Settings.NETWORK),
               Map.entry("--participants", Settings.PARTICIPANTS),

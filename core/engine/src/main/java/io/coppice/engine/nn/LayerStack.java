@@ -3,6 +3,7 @@ package io.coppice.engine.nn;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor.Role;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -141,6 +142,18 @@ public final class LayerStack {
       if (layers.get(i) instanceof LayerSpec.Branching block) {
         Shape in = input(i);
         sum += block.stacks(in).stream().mapToLong(b -> b.activations() - in.size()).sum();
+      }
+    }
+    return sum;
+  }
+
+  /** Multiplications of the convolutions and linear layers per sample, with zeros included. */
+  public long multiplications() {
+    long sum = 0;
+    for (Placed placed : parameterised) {
+      if (placed.layer() instanceof LayerSpec.Weighted layer) {
+        long weights = layout.find(layer.name(), Role.WEIGHT).orElseThrow().size();
+        sum += weights * layer.output(placed.input()).positions();
       }
     }
     return sum;

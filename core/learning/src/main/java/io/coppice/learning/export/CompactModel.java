@@ -42,10 +42,18 @@ public final class CompactModel {
     LayerStack stack = architecture.stack();
     float[] parameters = model.mask().appliedTo(model.parameters());
     CompactStack smaller = CompactStack.of(stack, useful(stack, model.mask(), parameters));
-    Architecture compact =
-        architecture.onnx() == null
-            ? new Architecture(architecture.network(), smaller.stack(), null)
-            : OnnxNetwork.of(architecture.onnx()).resized(smaller.stack().layout());
-    return model.with(compact, smaller.mask(), smaller.parameters(parameters));
+    return model.with(
+        resized(architecture, smaller), smaller.mask(), smaller.parameters(parameters));
+  }
+
+  /** The largest network that {@link #of} leaves under a mask, whatever the weights are. */
+  public static Architecture network(Architecture full, Mask mask) {
+    return resized(full, CompactStack.of(full.stack(), mask));
+  }
+
+  private static Architecture resized(Architecture full, CompactStack smaller) {
+    return full.onnx() == null
+        ? new Architecture(full.network(), smaller.stack(), null)
+        : OnnxNetwork.of(full.onnx()).resized(smaller.stack().layout());
   }
 }

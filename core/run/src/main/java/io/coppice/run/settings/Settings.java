@@ -103,6 +103,22 @@ public final class Settings {
               .otherwise(run -> Algorithm.of(run).rounds(run).orElse(150))
               .alwaysShown());
 
+  public static final Setting<Long> MAX_SIZE =
+      add(
+          Setting.optional(
+              "max-size",
+              SettingType.amount("a size such as 50kB or 1.5MB", "B").orNone(),
+              "none",
+              "Largest ONNX file that the device holds"));
+
+  public static final Setting<Long> MAX_MACS =
+      add(
+          Setting.optional(
+              "max-macs",
+              SettingType.amount("a number such as 200k or 4M", "").orNone(),
+              "none",
+              "Most multiplications per answer"));
+
   static {
     DECLARED.addAll(DataSettings.ALL);
   }

@@ -1,0 +1,56 @@
+package io.coppice.run;
+
+import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.schemas.TrainingRun;
+import java.util.Collections;
+
+/**
+ * What a model needs of a device.
+ *
+ * @param bytes of its ONNX file, with head, preprocessing and metadata
+ * @param macs multiplications per answer
+ */
+public record Footprint(long bytes, long macs) {
+  /** Room for the run's id, Coppice's version, the density and a warning in the metadata. */
+  private static final int TEXT_BYTES = 400;
+
+  /** Room for the sentences on differential privacy. */
+  private static final int GUARANTEE_BYTES = 1000;
+
+  /** No double has more characters. */
+  private static final double LONGEST_NUMBER = -Double.MIN_NORMAL;
+
+  /**
+   * An upper bound for a network in a run, whatever its weights are. It follows from the definition
+   * alone, so every reader of the log computes the same.
+   *
+   * @param run needs only its data, loss, class weights and privacy
+   */
+  public static Footprint of(TrainingRun run, Architecture network) {
+    int offsets = run.getTraining().getClassWeights() ? network.classes() : 0;
+    TrainedModel blank =
+        new TrainedModel(
+            "",
+            0,
+            0,
+            network,
+            Loss.valueOf(run.getLoss().name()),
+            LogData.read(run),
+            Mask.full(network.layout()),
+            new float[network.layout().size()],
+            "",
+            Collections.nCopies(offsets, LONGEST_NUMBER));
+    int texts = TEXT_BYTES + (RunDefinition.hasDifferentialPrivacy(run) ? GUARANTEE_BYTES : 0);
+    return new Footprint(OnnxFile.size(blank, "") + texts, network.stack().multiplications());
+  }
+
+  /** An upper bound for the units that a mask leaves of a network. */
+  public static Footprint of(TrainingRun run, Architecture network, Mask mask) {
+    return of(run, CompactModel.network(network, mask));
+  }
+}
