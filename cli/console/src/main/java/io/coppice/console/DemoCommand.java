@@ -9,9 +9,11 @@ import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.Optional;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParseResult;
 
 /** {@code coppice demo}: a whole federation in one process. */
 @Command(name = "demo", mixinStandardHelpOptions = true, modelTransformer = RunOptions.class)
@@ -47,9 +49,12 @@ final class DemoCommand extends Subcommand {
   }
 
   private Purpose purpose(Overrides given) {
-    boolean hasOtherData =
-        spec.commandLine().getParseResult().matchedOptions().stream()
-            .anyMatch(option -> option.longestName().matches("--(data|partition|test-every|link)"));
-    return hasOtherData ? Purpose.EXPERIMENT : Purpose.ofDemo(given);
+    ParseResult options = spec.commandLine().getParseResult();
+    if (options.hasMatchedOption("--data")) {
+      return Purpose.EXPERIMENT;
+    }
+    return Stream.of("--partition", "--test-every", "--link").anyMatch(options::hasMatchedOption)
+        ? Purpose.BUNDLED_DEMO
+        : Purpose.ofDemo(given);
   }
 }

@@ -89,6 +89,35 @@ class PrunedRunTest {
     }
   }
 
+  @Test
+  void theFileFitsTheBudgetAndTheAuditRepeatsTheCut() throws Exception {
+    Path data = Files.write(temporary.resolve("data.csv"), table(600, 1));
+    String log = "--dir=" + temporary.resolve("log");
+    Path result = temporary.resolve("result");
+
+    String demo =
+        CommandRun.output(
+            "demo",
+            "--model=mlp",
+            "--max-size=9kB",
+            "--agents=2",
+            "--rounds=8",
+            "--data=" + data,
+            log);
+    String fetched = CommandRun.output("result", log, "--out=" + result);
+    String early =
+        CommandRun.output(
+            "model", "export", log, "--round=-1", "--out=" + temporary.resolve("early.onnx"));
+
+    assertThat(demo).contains("of RAM", "That fits --max-size 9kB.");
+    assertThat(fetched).contains("is verified", "That fits --max-size 9kB.");
+    assertThat(Files.size(result.resolve("model.onnx"))).isBetween(7_000L, 9_000L);
+    assertThat(result.resolve("model.onnx.card.html"))
+        .content()
+        .contains("Device budget<dd>--max-size 9kB", "Multiplications<dd>", "RAM<dd>about");
+    assertThat(early).contains("does not fit --max-size 9kB");
+  }
+
   /** The labels are random. An open run has no secret randomness, so this always ends alike. */
   @Test
   void validationEndsARunThatGainsNothing() throws Exception {

@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 final class TimingRisks {
 
   private static final Set<String> NETWORKS_FOR_ROWS = Set.of("logistic", "shallow", "tabular");
-  private static final Set<String> OTHER_NETWORKS = Set.of("mlp", "lenet5");
+  private static final Set<String> OTHER_NETWORKS = Set.of("mlp", "lenet5", "tiny");
 
   /** Far above the subnormal floats, and below the rounding error of a centred column's mean. */
   private static final double MIN_INPUT = 1e-22;

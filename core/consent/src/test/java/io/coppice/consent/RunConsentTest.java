@@ -91,7 +91,7 @@ class RunConsentTest {
         "rounds=1000",
         "pruning.width=128",
         "pruning.policy=prunefl",
-        "pruning.target-cost=0.9 pruning.policy=units",
+        "pruning.policy=units",
         "encoding.bits=0"
       })
   void onlyTheDefaultsNeedNoQuestion(String text) {

@@ -35,8 +35,8 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SEED;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
+import static io.coppice.run.settings.Settings.SHARE;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
-import static io.coppice.run.settings.Settings.TARGET_COST;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
@@ -46,6 +46,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.model.ContinuedModel;
@@ -295,7 +296,7 @@ public final class Continuation {
       }
     }
     if (RunDefinition.usesValidation(run) && !TableDefaults.continues(draft)) {
-      dropped.addAll(List.of(ALGORITHM, Settings.WIDTH, Settings.MAX_WIDTH));
+      dropped.addAll(List.of(ALGORITHM, Settings.WIDTH));
     }
     if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
       FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
@@ -338,16 +339,15 @@ public final class Continuation {
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
-    if (rounds < UnitPruning.MIN_ROUNDS) {
+    if (rounds < UnitPruning.MIN_ROUNDS && DeviceBudget.of(definition).isSet()) {
+      rest = rest.with(ROUNDS, UnitPruning.MIN_ROUNDS); // the model may not fit yet
+    } else if (rounds < UnitPruning.MIN_ROUNDS) {
       notes.accept(
           Diagnostic.info(
               "The model keeps its present size, because too few rounds are left to prune."));
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
-    rest = rest.with(POLICY, definition.getPruning().getPolicy());
-    return isCut(definition)
-        ? rest.with(TARGET_COST, definition.getPruning().getTargetCost())
-        : rest;
+    return rest.with(POLICY, definition.getPruning().getPolicy());
   }
 
   /**
@@ -358,7 +358,8 @@ public final class Continuation {
     if (TableDefaults.continues(draft)) {
       return draft.given().get(POLICY).orElse(earlier.getPruning().getPolicy());
     }
-    boolean cuts = isCut(earlier) && !PruningDefaults.areIn(earlier);
+    boolean cuts =
+        isCut(earlier) && !DeviceBudget.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
     return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);
   }
 
@@ -393,7 +394,7 @@ public final class Continuation {
                 || UnitPruning.isCut(earlier.architecture(), previous.mask()));
     if (cutsAgain) {
       draft.choose(
-          TARGET_COST, targetCost(earlier, previous.mask(), outputs), "the series keeps its size");
+          SHARE, targetCost(earlier, previous.mask(), outputs), "the series keeps its size");
     }
   }
 

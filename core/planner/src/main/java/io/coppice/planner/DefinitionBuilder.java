@@ -19,7 +19,6 @@ import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
-import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
@@ -48,7 +47,7 @@ record DefinitionBuilder(RunDraft draft) {
 
   /** The valid definition, without id and time. */
   TrainingRun build() {
-    TrainingRun run = fill(Settings.ALL);
+    TrainingRun run = fill(Settings.STORED);
     MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
     refuse(
         draft
@@ -80,15 +79,13 @@ record DefinitionBuilder(RunDraft draft) {
 
   /** The definition with all settings, unchecked. */
   TrainingRun unchecked() {
-    return fill(Settings.ALL);
+    return fill(Settings.STORED);
   }
 
   /** Says that a policy does not use a setting, and names one that does. */
   String unused(Setting<?> setting, String policy) {
     String other = PruneFl.NAME;
-    if (setting.equals(Settings.TARGET_COST)) {
-      other = UnitPruning.NAME;
-    } else if (setting.equals(Settings.DENSITY) && draft.solves()) {
+    if (setting.equals(Settings.DENSITY) && draft.solves()) {
       other = Surgeon.NAME;
     } else if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
       other = "iterative"; // PruneFL needs uploads, which noise does not cover
@@ -97,9 +94,9 @@ record DefinitionBuilder(RunDraft draft) {
         .formatted(policy, setting, other);
   }
 
-  /** An unchecked definition with the settings that precede one in {@link Settings#ALL}. */
+  /** An unchecked definition with the settings that precede one in {@link Settings#STORED}. */
   TrainingRun before(Setting<?> end) {
-    return fill(Settings.ALL.subList(0, Settings.ALL.indexOf(end)));
+    return fill(Settings.STORED.subList(0, Settings.STORED.indexOf(end)));
   }
 
   private TrainingRun fill(List<Setting<?>> settings) {

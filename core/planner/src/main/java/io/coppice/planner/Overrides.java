@@ -20,12 +20,16 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.Setting;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.Surgeon;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -187,7 +191,13 @@ public final class Overrides {
   /** A copy with another policy, without the settings that only the old policy uses. */
   public Overrides withPolicy(String name) {
     MaskPolicy policy = MaskPolicy.named(name);
-    Set<Setting<?>> unused = name.equals(PruneFl.NAME) ? Set.of() : Set.of(IMPORTANCE_ENCODING);
+    Set<Setting<?>> unused = new HashSet<>();
+    if (!name.equals(PruneFl.NAME)) {
+      unused.add(IMPORTANCE_ENCODING);
+    }
+    if (!List.of(UnitPruning.NAME, Surgeon.NAME, WidthPolicy.NAME).contains(name)) {
+      unused.addAll(List.of(Settings.MAX_SIZE, Settings.MAX_MACS));
+    }
     return only(setting -> !policy.ignores(setting) && !unused.contains(setting))
         .with(POLICY, name);
   }

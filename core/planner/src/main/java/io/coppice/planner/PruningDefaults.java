@@ -7,18 +7,22 @@ import static io.coppice.run.settings.Settings.MAX_DECREASE;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
-import static io.coppice.run.settings.Settings.TARGET_COST;
+import static io.coppice.run.settings.Settings.SHARE;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.run.Choice;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
@@ -44,6 +48,9 @@ final class PruningDefaults {
 
   private static final int MANY_CLASSES = 10;
 
+  private static final Choice<Integer> AT_ONCE =
+      new Choice<>(RECONFIGURE_EVERY, 1, "it is cut in the first three rounds");
+
   private PruningDefaults() {}
 
   static void choose(RunDraft draft) {
@@ -58,15 +65,21 @@ final class PruningDefaults {
     boolean isSmall =
         draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent()
             && draft.chosen(INITIAL_PRUNING).equals(Optional.of(false));
-    if (draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isSmall) {
+    boolean isUsual =
+        draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isSmall;
+    if (isUsual || Settings.isTiny(run)) {
       try {
-        List<Choice<?>> choices = of(run);
-        if (draft.get(POLICY).stream().allMatch(choices.getFirst().value()::equals)) {
-          choices.forEach(draft::choose);
-        }
+        take(draft, of(run));
       } catch (IllegalArgumentException _) {
         // The network does not fit its data, and the validator will say why.
       }
+    }
+  }
+
+  /** Chooses a policy and its settings, unless the user wants another one. */
+  static void take(RunDraft draft, List<Choice<?>> choices) {
+    if (draft.given().get(POLICY).stream().allMatch(choices.getFirst().value()::equals)) {
+      choices.forEach(draft::choose);
     }
   }
 
@@ -89,6 +102,12 @@ final class PruningDefaults {
    * @param run has its data, network and rounds
    */
   static List<Choice<?>> of(TrainingRun run) {
+    if (DeviceBudget.of(run).isSet() && ImportedNetwork.hasLayers(run)) {
+      return withinBudget(run, RunDefinition.architecture(run).stack());
+    }
+    if (Settings.isTiny(run)) {
+      return none("the network is small already");
+    }
     if (run.getRounds() < UnitPruning.MIN_ROUNDS) {
       return none("cutting units needs at least " + UnitPruning.MIN_ROUNDS + " rounds");
     }
@@ -105,15 +124,29 @@ final class PruningDefaults {
         : cut(run, network);
   }
 
+  /**
+   * Like {@link #of}, under a budget.
+   *
+   * @param start the units that the run begins with
+   */
+  static List<Choice<?>> withinBudget(TrainingRun run, LayerStack start) {
+    if (NetworkLimits.of(run).hold(start)) {
+      return none("the network fits the budget");
+    }
+    Choice<?> policy = new Choice<>(POLICY, UnitPruning.NAME, "the network exceeds the budget");
+    return run.getModel() == null && isCutAtOnce(RunDefinition.architecture(run))
+        ? List.of(policy, AT_ONCE)
+        : List.of(policy);
+  }
+
   /** Whether a run that cuts units has the size that it would get by default. */
   static boolean areIn(TrainingRun run) {
 
     if (RunDefinition.hasDifferentialPrivacy(run)) { // earlier versions also cut for other targets
-      return NoiseDefaults.areIn(run) && TARGET_COST.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
+      return NoiseDefaults.areIn(run) && SHARE.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
     }
     return run.getPrivacy() != null
-        && of(run).stream()
-            .anyMatch(choice -> choice.setting().equals(TARGET_COST) && choice.isIn(run));
+        && of(run).stream().anyMatch(choice -> choice.setting().equals(SHARE) && choice.isIn(run));
   }
 
   private static List<Choice<?>> cut(TrainingRun run, Architecture network) {
@@ -132,28 +165,27 @@ final class PruningDefaults {
             "cutting whole neurons and channels shrinks the updates and the model");
     if (!ImportedNetwork.isBuiltIn(run)) {
       return List.of(
-          policy, new Choice<>(TARGET_COST, 0.5, "your own network may have few units to spare"));
+          policy, new Choice<>(SHARE, 0.5, "your own network may have few units to spare"));
     }
-    boolean isAtOnce = isTable ? network.classes() <= FEW_CLASSES : isLarge(network);
+
     Choice<?> cost =
-        hasNoise ? new Choice<>(TARGET_COST, 0.5, "the network is small already") : cost(network);
-    return isAtOnce
-        ? List.of(
-            policy, cost, new Choice<>(RECONFIGURE_EVERY, 1, "it is cut in the first three rounds"))
-        : List.of(policy, cost);
+        hasNoise ? new Choice<>(SHARE, 0.5, "the network is small already") : cost(network);
+    return isCutAtOnce(network) ? List.of(policy, cost, AT_ONCE) : List.of(policy, cost);
+  }
+
+  private static boolean isCutAtOnce(Architecture network) {
+    return network.height() == 1 ? network.classes() <= FEW_CLASSES : isLarge(network);
   }
 
   private static Choice<?> cost(Architecture network) {
     if (network.height() == 1 && network.classes() > 2) {
-      return new Choice<>(TARGET_COST, 0.5, "several classes need half of the network");
+      return new Choice<>(SHARE, 0.5, "several classes need half of the network");
     }
     if (network.height() > 1 && (network.channels() > 1 || network.classes() > MANY_CLASSES)) {
       return new Choice<>(
-          TARGET_COST,
-          isLarge(network) ? 0.5 : 0.7,
-          "colour images and many classes need more channels");
+          SHARE, isLarge(network) ? 0.5 : 0.7, "colour images and many classes need more channels");
     }
-    return new Choice<>(TARGET_COST, 0.25, "a quarter of the network is usually enough");
+    return new Choice<>(SHARE, 0.25, "a quarter of the network is usually enough");
   }
 
   /** On a thin link, each round before the cut takes minutes. */

@@ -25,6 +25,9 @@ public enum Purpose {
    * before they gain.
    */
   FIRST_DEMO,
+  /** The demo on the bundled digits, with other settings. */
+  BUNDLED_DEMO,
+
   /** One of several runs that differ only in their pruning policy. */
   COMPARISON,
   /** A definition to check data with, never to run. Weights that would be downloaded are zeros. */
@@ -37,7 +40,11 @@ public enum Purpose {
     boolean isChanged =
         Settings.ALL.stream()
             .anyMatch(setting -> !setting.equals(Settings.SEED) && given.differs(setting, first));
-    return isChanged ? EXPERIMENT : FIRST_DEMO;
+    return isChanged ? BUNDLED_DEMO : FIRST_DEMO;
+  }
+
+  boolean hasBundledData() {
+    return this == FIRST_DEMO || this == BUNDLED_DEMO;
   }
 
   static void choose(RunDraft draft) {

@@ -48,7 +48,7 @@ public final class Recipe {
     TrainingRun definition = run.definition();
     List<Choice<?>> chosen = choices(run);
     Map<String, String> found = new LinkedHashMap<>();
-    for (Setting<?> setting : Settings.ALL) {
+    for (Setting<?> setting : Settings.STORED) {
       Optional<String> value = setting.text(definition).filter(_ -> includes(setting));
       if (value.isPresent() && !isDefault(run, setting, chosen)) {
         found.put(setting.key(), value.get());
@@ -100,11 +100,12 @@ public final class Recipe {
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead
     }
-    if (run.usesValidation()
-        && (setting.equals(Settings.MAX_WIDTH) || setting.equals(Settings.WIDTH))) {
-      // A narrower network shows less, and the first rounds from fresh weights show the most.
-      return setting.equals(Settings.MAX_WIDTH)
-          || run.continuesFrom().isPresent()
+    if (setting.equals(Settings.MAX_PARAMETERS) || setting.equals(Settings.WIDEST)) {
+      return true; // a narrower network shows less
+    }
+    if (run.usesValidation() && setting.equals(Settings.WIDTH)) {
+      // The first rounds from fresh weights show the most.
+      return run.continuesFrom().isPresent()
           || run.definition().getPruning().getWidth()
               <= Settings.WIDTH.fallback().apply(run.definition());
     }

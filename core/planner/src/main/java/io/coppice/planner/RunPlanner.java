@@ -33,6 +33,8 @@ public final class RunPlanner {
           Pretrained::choose,
           TableDefaults::choose,
           TrainingDefaults::choose,
+          TrainingDefaults::chooseTiny,
+          BudgetDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,
           NoiseDefaults::chooseMeasuring,
@@ -52,6 +54,7 @@ public final class RunPlanner {
     RunDraft draft = new RunDraft(given, facts);
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();
+    BudgetDefaults.check(draft, run);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);

@@ -83,7 +83,7 @@ public final class SettingsText {
                 Figures.count(own.getRounds(), "round"),
                 task),
         RoundControl.maySize(run, 0) && run.usesValidation()
-            ? "The partners' validation decides its width, up to %d (--max-width)."
+            ? "The partners' validation decides its width, up to %d."
                 .formatted(own.getPruning().getMaxWidth())
             : pruning(own.getPruning(), run.continuesFrom().isPresent()));
   }
@@ -96,7 +96,7 @@ public final class SettingsText {
       case UnitPruning.NAME ->
           "Pruning removes whole neurons and channels"
               + (pruning.getTargetCost() == null
-                  ? "."
+                  ? ", until the model fits the budget."
                   : ", until about %.0f %% of the network is left."
                       .formatted(100 * pruning.getTargetCost()));
       case WidthPolicy.NAME ->

@@ -3,7 +3,6 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INPUT;
-import static io.coppice.run.settings.Settings.MAX_WIDTH;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.ROUNDS;
@@ -127,8 +126,7 @@ final class TableDefaults {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
     TrainingRun earlier = previous.latest().definition();
     int reached = ContinuedModel.width(previous.mask());
-    int ceiling = draft.get(MAX_WIDTH).orElse(earlier.getPruning().getMaxWidth());
-    draft.choose(WIDTH, Math.min(reached, ceiling), "that of the earlier model");
+    draft.choose(WIDTH, reached, "that of the earlier model");
     int before = earlier.getArchitecture().getClasses();
     if (outputs >= 2 * before) {
       // No statistics precede it, so the new classes are taken to be as large as the old ones.

@@ -2,13 +2,16 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.BATCH;
+import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
+import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
-import static io.coppice.run.settings.Settings.MAX_WIDTH;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
@@ -17,6 +20,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
@@ -24,6 +28,7 @@ import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -118,10 +123,7 @@ public final class TrainingDefaults {
         !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
     draft.choose(INITIAL_PRUNING, false, "the network is small");
     if (draft.usesValidation() && samples < SMALL) {
-      draft.choose(
-          WIDTH,
-          Math.min(32, draft.get(MAX_WIDTH).orElse(32)),
-          "the sums of a wider network show more of a small table");
+      draft.choose(WIDTH, 32, "the sums of a wider network show more of a small table");
     }
     if (draft.hasDifferentialPrivacy()) {
       return; // its algorithm fixes the steps
@@ -142,6 +144,37 @@ public final class TrainingDefaults {
                   : WeightDecay.ofClasses(data.classes()));
       draft.choose(
           WEIGHT_DECAY, Moments.rounded(decay, 2), String.format("%,d rows in all", samples));
+    }
+  }
+
+  /**
+   * Replaces LeNet-5 for small images, and under a budget. Without one, LeNet-5 stays where there
+   * is pruning to show, and with noise, for which the tiny network has no measurements.
+   */
+  static void chooseTiny(RunDraft draft) {
+    Overrides given = draft.given();
+    Purpose purpose = draft.facts().purpose();
+    if (draft.continues()
+        || given.has(NETWORK)
+        || !given.trainsNetwork()
+        || purpose == Purpose.COMPARISON) {
+      return;
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(CLASSES);
+    if (run.getModel() != null || !NETWORK.is(run, "lenet5")) {
+      return;
+    }
+    boolean showsPruning =
+        !given.get(POLICY).stream().allMatch(RunDefinition.NO_PRUNING::equals)
+            || given.get(DENSITY).or(() -> given.get(MAX_DENSITY)).isPresent()
+            || given.get(INITIAL_PRUNING).orElse(false)
+            || (purpose.hasBundledData() && !draft.isPrivate());
+    boolean suits =
+        draft.facts().data().isPresent()
+            && Collections.max(run.getArchitecture().getInputShape()) <= SMALL_IMAGE
+            && !draft.hasDifferentialPrivacy();
+    if (DeviceBudget.of(run).isSet() || (suits && !showsPruning)) {
+      draft.choose(NETWORK, Architecture.TINY, "it learns small images with few weights");
     }
   }
 
@@ -188,7 +221,10 @@ public final class TrainingDefaults {
             WEIGHT_DECAY,
             training.getWeightDecay() <= (areRows ? LARGEST_DECAY : 0),
             NETWORK,
-            !isStrip && network.equals(network(areRows, input.get(0), input.get(1), input.get(2))));
+            !isStrip
+                && network
+                    .replace(Architecture.TINY, "lenet5")
+                    .equals(network(areRows, input.get(0), input.get(1), input.get(2))));
     boolean isFallback = !setting.isChanged(definition);
     // Large sets of images keep the fallbacks.
     return isChosen.getOrDefault(setting, isFallback) || (isFallback && areImages);

@@ -75,7 +75,7 @@ class ContinuationTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured pruning.policy=units pruning.target-cost=0.4",
+        "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured pruning.policy=units",
         "encoding.bits=0 pruning.policy=none training.learning-rate=0.05",
         "model.network=logistic data.target.mean=3 data.target.deviation=2 pruning.policy=none",
         "model.file=src/test/resources/gru.npz model.network=mlp pruning.policy=none",

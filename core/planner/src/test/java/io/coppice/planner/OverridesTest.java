@@ -176,7 +176,7 @@ class OverridesTest {
   @Test
   void patienceMustRunOutBeforeTheLastRound() {
     run("{rounds: 100, evaluation: {patience: 99}}");
-    for (String policy : List.of("iterative, density: 0.1", "units, target-cost: 0.2")) {
+    for (String policy : List.of("iterative, density: 0.1", "units")) {
       String file = "{rounds: 100, evaluation: {patience: 60}, pruning: {policy: %s}}";
       assertThatThrownBy(() -> run(file.formatted(policy)))
           .hasMessageContaining(

@@ -170,16 +170,17 @@ class TableTrainingTest {
   @Test
   void aSeriesStartsAtItsWidthAndLearnsManyNewClassesWithLargerSteps() throws IOException {
     RunDefinition first =
-        define(table(200, i -> i + ".5,kind" + i % 2), new Overrides().set("pruning.max-width=64"));
+        define(table(200, i -> i + ".5,kind" + i % 2), new Overrides().set("max-macs=8000"));
     Mask narrow = UnitMasks.ofWidth(first.architecture().stack(), 16);
     Facts facts =
         Plans.after(first, narrow, IntStream.range(2, 26).mapToObj(c -> "kind" + c).toList());
 
     TrainingRun next = Plans.define(new Overrides(), facts);
 
-    assertThat(next.getPruning())
-        .extracting("policy", "width", "maxWidth")
-        .containsExactly("width", 16, 64);
+    assertThat(next.getPruning()).extracting("policy", "width").containsExactly("width", 16);
+    assertThat(next.getPruning().getMaxWidth())
+        .as("more classes leave less room")
+        .isBetween(32, first.definition().getPruning().getMaxWidth() - 1);
     assertThat(next.getTraining().getLearningRate()).isEqualTo(0.5);
     RunModel trained = new RunModel(0, null, narrow, first.initialParameters());
     float[] weights = ContinuedModel.parameters(first, trained, next);
@@ -197,7 +198,7 @@ class TableTrainingTest {
         define(table(200, i -> i + ".5," + i % 2), new Overrides().set("model.network=tabular"));
     assertThat(Plans.define(new Overrides(), Plans.after(old)).getAlgorithm()).isNull();
     assertThatThrownBy(
-            () -> Plans.define(new Overrides().set("pruning.max-width=32"), Plans.after(old)))
+            () -> Plans.define(new Overrides().set("pruning.width=32"), Plans.after(old)))
         .hasMessageContaining("only for algorithm fedavg-table");
   }
 

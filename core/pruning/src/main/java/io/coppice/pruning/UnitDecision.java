@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.ToDoubleFunction;
 
 /**
  * Decides which units stay. Cuts the units that cost the most for their importance, until the
@@ -23,40 +24,7 @@ public final class UnitDecision {
    */
   public record Result(BitSet active, double cost, boolean reachesBound) {}
 
-  private final Units units;
-  private final double[] costs;
-
-  /** By layer and unit, the rows that make the unit, and the columns that read it. */
-  private final int[][] rows;
-
-  private final int[][] columns;
-
-  /** By layer, the rows and columns that are left. */
-  private final int[] rowsLeft;
-
-  private final int[] columnsLeft;
-
-  private UnitDecision(Units units, double[] costs, BitSet active) {
-    this.units = units;
-    this.costs = costs;
-    int count = units.layers().size();
-    this.rows = new int[count][units.count()];
-    this.columns = new int[count][units.count()];
-    this.rowsLeft = new int[count];
-    this.columnsLeft = new int[count];
-    for (int l = 0; l < count; l++) {
-      Units.Layer layer = units.layers().get(l);
-      for (int unit : layer.made()) {
-        rows[l][unit]++;
-        rowsLeft[l] += active.get(unit) ? 1 : 0;
-      }
-      for (int unit : layer.read()) {
-        columns[l][unit]++;
-        columnsLeft[l] += active.get(unit) ? 1 : 0;
-      }
-      columnsLeft[l] = layer.read().length == 0 ? 1 : columnsLeft[l];
-    }
-  }
+  private UnitDecision() {}
 
   /** Units of a group, the least important first. */
   private static final class Queue {
@@ -86,24 +54,24 @@ public final class UnitDecision {
    *
    * @param active the units that earlier decisions have left
    * @param importance one value per unit, as from {@link UnitMasks#importance}
-   * @param costs the cost of one weight, for each of {@link Units#layers}; in any unit
+   * @param cost of the network with some of its units; in any unit
    * @param steps for each of {@link Units#groups}, at least 1: a group that is cut keeps a multiple
    *     of it, and at least one step
    * @param maxDecrease largest share of a group's active units that may go, in [0, 1]; one step may
    *     always go
-   * @param bound the cost to reach, in the unit of {@code costs}
+   * @param bound the cost to reach, in the unit of {@code cost}
    * @param enough at most the bound; savings below this cost count for nothing
    */
   public static Result decide(
       Units units,
       BitSet active,
       double[] importance,
-      double[] costs,
+      ToDoubleFunction<BitSet> cost,
       int[] steps,
       double maxDecrease,
       double bound,
       double enough) {
-    UnitDecision network = new UnitDecision(units, costs, active);
+
     List<Queue> queues = new ArrayList<>();
     for (int g = 0; g < steps.length; g++) {
       Units.Group group = units.groups().get(g);
@@ -120,14 +88,17 @@ public final class UnitDecision {
       }
     }
     BitSet left = (BitSet) active.clone();
-    while (network.cost() > bound) {
+    double now = cost.applyAsDouble(left);
+    while (now > bound) {
       Queue best = null;
       double lowest = Double.POSITIVE_INFINITY;
       for (Queue queue : queues) {
         List<Integer> block = queue.next();
         if (!block.isEmpty()) {
-          double ratio =
-              sum(importance, block) / Math.min(network.saved(block), network.cost() - enough);
+          block.forEach(left::clear);
+          double saved = now - Math.max(cost.applyAsDouble(left), enough);
+          block.forEach(left::set);
+          double ratio = saved > 0 ? sum(importance, block) / saved : Double.POSITIVE_INFINITY;
           if (best == null || ratio <= lowest) {
             best = queue;
             lowest = ratio;
@@ -135,14 +106,14 @@ public final class UnitDecision {
         }
       }
       if (best == null) {
-        return new Result(left, network.cost(), false);
+        return new Result(left, now, false);
       }
       List<Integer> block = best.next();
       block.forEach(left::clear);
-      network.cut(block);
       best.cut += block.size();
+      now = cost.applyAsDouble(left);
     }
-    return new Result(left, network.cost(), true);
+    return new Result(left, now, true);
   }
 
   /**
@@ -151,50 +122,21 @@ public final class UnitDecision {
    * @param costs the cost of one weight, for each of {@link Units#layers}; in any unit
    */
   public static double cost(Units units, BitSet active, double[] costs) {
-    return new UnitDecision(units, costs, active).cost();
-  }
-
-  private double cost() {
     double sum = 0;
     for (int l = 0; l < costs.length; l++) {
-      sum += costs[l] * weights(l, rowsLeft[l], columnsLeft[l]);
+      Units.Layer layer = units.layers().get(l);
+      long columns = layer.read().length == 0 ? 1 : count(layer.read(), active);
+      sum += costs[l] * (count(layer.made(), active) * columns * layer.kernel());
     }
     return sum;
   }
 
-  private double saved(List<Integer> block) {
-    double sum = 0;
-    for (int l = 0; l < costs.length; l++) {
-      int fewerRows = rowsLeft[l] - sum(rows[l], block);
-      int fewerColumns = columnsLeft[l] - sum(columns[l], block);
-      sum +=
-          costs[l]
-              * (weights(l, rowsLeft[l], columnsLeft[l]) - weights(l, fewerRows, fewerColumns));
-    }
-    return sum;
-  }
-
-  private void cut(List<Integer> block) {
-    for (int l = 0; l < costs.length; l++) {
-      rowsLeft[l] -= sum(rows[l], block);
-      columnsLeft[l] -= sum(columns[l], block);
-    }
-  }
-
-  private long weights(int layer, int rowCount, int columnCount) {
-    return (long) rowCount * columnCount * units.layers().get(layer).kernel();
+  private static long count(int[] units, BitSet active) {
+    return Arrays.stream(units).filter(active::get).count();
   }
 
   private static double sum(double[] byUnit, List<Integer> block) {
     double sum = 0;
-    for (int unit : block) {
-      sum += byUnit[unit];
-    }
-    return sum;
-  }
-
-  private static int sum(int[] byUnit, List<Integer> block) {
-    int sum = 0;
     for (int unit : block) {
       sum += byUnit[unit];
     }

@@ -98,6 +98,11 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
     return rows.get(layer);
   }
 
+  /** The network that an export has if only these units are active. */
+  public LayerStack compact(BitSet active, LayerStack full) {
+    return only(filled(active), full);
+  }
+
   /** Adds units, so that every group has at least one, and whole blocks of channels. */
   BitSet filled(BitSet needed) {
     BitSet filled = (BitSet) needed.clone();

@@ -1,6 +1,10 @@
 package io.coppice.run;
 
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.schemas.TrainingRun;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
 import java.util.Objects;
 
 /**
@@ -26,5 +30,26 @@ public record DeviceBudget(long maxBytes, long maxMacs) {
 
   public boolean holds(Footprint model) {
     return model.bytes() <= maxBytes && model.macs() <= maxMacs;
+  }
+
+  public boolean holds(TrainedModel model) {
+    return !isSet() || holds(Footprint.of(model));
+  }
+
+  /** This budget, raised to round figures where it does not hold a model. */
+  public DeviceBudget raisedTo(Footprint model) {
+    return new DeviceBudget(raised(maxBytes, model.bytes()), raised(maxMacs, model.macs()));
+  }
+
+  private static long raised(long limit, long needed) {
+    MathContext up = new MathContext(3, RoundingMode.CEILING);
+    return needed <= limit ? limit : new BigDecimal(needed, up).longValue();
+  }
+
+  /** As users state it, such as {@code --max-size 50kB --max-macs 4M}. */
+  public String options() {
+    String size = maxBytes == UNLIMITED ? "" : "--max-size " + SettingType.amount(maxBytes) + "B";
+    String macs = maxMacs == UNLIMITED ? "" : " --max-macs " + SettingType.amount(maxMacs);
+    return (size + macs).strip();
   }
 }

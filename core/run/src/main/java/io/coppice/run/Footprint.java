@@ -1,11 +1,13 @@
 package io.coppice.run;
 
+import io.coppice.common.CoppiceVersion;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.training.Blend;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 
@@ -20,7 +22,7 @@ public record Footprint(long bytes, long macs) {
   private static final int TEXT_BYTES = 400;
 
   /** Room for the sentences on differential privacy. */
-  private static final int GUARANTEE_BYTES = 1000;
+  private static final int GUARANTEE_BYTES = 1200;
 
   /** No double has more characters. */
   private static final double LONGEST_NUMBER = -Double.MIN_NORMAL;
@@ -47,6 +49,18 @@ public record Footprint(long bytes, long macs) {
             Collections.nCopies(offsets, LONGEST_NUMBER));
     int texts = TEXT_BYTES + (RunDefinition.hasDifferentialPrivacy(run) ? GUARANTEE_BYTES : 0);
     return new Footprint(OnnxFile.size(blank, "") + texts, network.stack().multiplications());
+  }
+
+  /** What a model needs as it is exported. */
+  public static Footprint of(TrainedModel model) {
+    TrainedModel compact = CompactModel.of(model);
+    long own =
+        model.blend().flatMap(Blend::network).isEmpty()
+            ? 0
+            : Blend.architecture(model.architecture()).stack().multiplications();
+    return new Footprint(
+        OnnxFile.size(compact, CoppiceVersion.read()),
+        compact.architecture().stack().multiplications() + own);
   }
 
   /** An upper bound for the units that a mask leaves of a network. */

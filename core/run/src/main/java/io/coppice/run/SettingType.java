@@ -180,12 +180,13 @@ public record SettingType<T>(
           return (long) new BigDecimal(form.group(1)).movePointRight(zeros).doubleValue();
         },
         value -> value >= 1 && value <= MAX_AMOUNT,
-        value -> {
-          int prefix = Math.min((Long.toString(value).length() - 1) / 3, PREFIXES.size() - 1);
-          return BigDecimal.valueOf(value, 3 * prefix).stripTrailingZeros().toPlainString()
-              + PREFIXES.get(prefix)
-              + unit;
-        });
+        value -> amount(value) + unit);
+  }
+
+  static String amount(long value) {
+    int prefix = Math.min((Long.toString(value).length() - 1) / 3, PREFIXES.size() - 1);
+    return BigDecimal.valueOf(value, 3 * prefix).stripTrailingZeros().toPlainString()
+        + PREFIXES.get(prefix);
   }
 
   /** A duration in milliseconds, written as {@code 60s}. */

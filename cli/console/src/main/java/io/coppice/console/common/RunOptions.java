@@ -37,7 +37,6 @@ public final class RunOptions implements IModelTransformer {
               Map.entry("--max-density", Settings.MAX_DENSITY),
               Map.entry("--max-macs", Settings.MAX_MACS),
               Map.entry("--max-size", Settings.MAX_SIZE),
-              Map.entry("--max-width", Settings.MAX_WIDTH),
               Map.entry("--model", Settings.NETWORK),
               Map.entry("--participants", Settings.PARTICIPANTS),
               Map.entry("--pruning", Settings.POLICY),

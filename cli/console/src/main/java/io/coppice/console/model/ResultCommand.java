@@ -114,6 +114,7 @@ public final class ResultCommand extends Subcommand {
       if (best.flatMap(RoundProgress::verdict).isPresent()) {
         out.println("That test score is as reported; the log cannot prove it.");
       }
+      out.println(card.needs());
       view.validatedResult().ifPresent(out::println);
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);

@@ -3,7 +3,6 @@ package io.coppice.experiments.demo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
-import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
@@ -25,6 +24,7 @@ import io.coppice.planner.Purpose;
 import io.coppice.planner.SettingsText;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
+import io.coppice.run.Footprint;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
@@ -192,8 +192,9 @@ public record Demo(
       Summary summary = Summary.of(view, model);
       summary.print(view, out, details);
       ObjectNode json = summary.json(view, data.toString());
-      describeModel(defined, model, json);
-      ModelCard.of(model, log, view).rareClasses().forEach(out::println);
+      ModelCard card = ModelCard.of(model, log, view);
+      describeModel(defined, card, json);
+      card.rareClasses().forEach(out::println);
       verify(log, defined);
       if (defined.algorithm().solvesHead()) {
         keepPhotoModel(log, view, model, data.test());
@@ -271,15 +272,14 @@ public record Demo(
     }
   }
 
-  private void describeModel(RunDefinition run, TrainedModel model, ObjectNode json) {
+  private void describeModel(RunDefinition run, ModelCard card, ObjectNode json) {
+    TrainedModel model = card.model();
     run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
     try {
-      TrainedModel compact = CompactModel.of(model);
-      long bytes = OnnxFile.size(compact, CoppiceVersion.read());
-      json.put("onnxBytes", bytes);
-      (model.mask().density() < 1 && !run.usesValidation() ? details : out)
-          .printf("The model's ONNX file has %s.%n", Figures.bytes(bytes));
-      OnnxFile.adviceOnSize(compact).ifPresent(details::println);
+      Footprint needed = Footprint.of(model);
+      json.put("onnxBytes", needed.bytes()).put("multiplications", needed.macs());
+      out.println(card.needs());
+      OnnxFile.adviceOnSize(CompactModel.of(model)).ifPresent(out::println);
     } catch (IllegalArgumentException e) {
       out.println(
           Diagnostic.warning(

@@ -122,7 +122,7 @@ record Summary(
     view.bestRound()
         .map(RoundProgress::mask)
         .or(view::mask)
-        .ifPresent(mask -> print(view, mask, out, details));
+        .ifPresent(mask -> print(view, mask, out));
     (savings.rows().isEmpty() ? out : details)
         .printf(
             "All agents together sent %s and read %s, in %s.%n",
@@ -146,7 +146,7 @@ record Summary(
                     "%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
   }
 
-  private static void print(RunView view, MaskSize mask, PrintWriter out, PrintWriter details) {
+  private static void print(RunView view, MaskSize mask, PrintWriter out) {
     Optional<Integer> width = view.validation().width(view.resultRound());
     if (width.isPresent()) {
       out.printf(
@@ -157,12 +157,6 @@ record Summary(
     out.printf(
         "Density %s, %s of %s parameters active.%n",
         decimals(mask.density(), 4), count(mask.activeParameters()), count(mask.layout().size()));
-    mask.cost()
-        .ifPresent(
-            cost ->
-                details.printf(
-                    "Its cost is %s of the full network's; the target was %s.%n",
-                    decimals(cost, 2), view.run().definition().getPruning().getTargetCost()));
   }
 
   private static void training(PrintWriter out, String what, Training training) {

@@ -191,6 +191,8 @@ class DefinitionsTest {
         demo iid | windows | -
         demo iid | images | -
         demo iid | small | model.network=mlp
+        demo iid | small | max-macs=500
+        start 3 OPTIONAL | images | max-size=8kB
         compare iid | small | pruning.policy=prunefl
         check iid | photos | -
         start 3 OPTIONAL | twelve-classes | -
@@ -314,6 +316,8 @@ class DefinitionsTest {
             Settings.FILE,
             Settings.NETWORK,
             Settings.POLICY,
+            Settings.MAX_SIZE,
+            Settings.MAX_MACS,
             Settings.PRIVACY,
             Settings.EPSILON,
             DataSettings.TARGET_MEAN,
@@ -355,9 +359,9 @@ class DefinitionsTest {
           demo iid | small | cost=measured ; does not use measured costs
           demo iid | small | pruning.density=0.3 ; width does not use pruning.density
           demo iid | images | pruning.max-density=0.3 ; or use --pruning prunefl
-          check iid | photos | pruning.target-cost=0.3 ; or use --pruning units
+          demo iid | small | max-size=1kB ; the smallest budget that it can meet is --max-size
           check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
-          start 3 OPTIONAL | none | privacy=false pruning.target-cost=0.3 ; prunefl does not use
+          start 3 OPTIONAL | none | pruning.policy=prunefl max-size=2kB ; leave --pruning out
           start 3 OPTIONAL | small | - | pruning.density=0.3 ; or use --pruning prunefl
           start 4 REQUIRED | small | training.server-optimiser=plain ; or set algorithm to dpsgd
           """)
@@ -394,8 +398,8 @@ class DefinitionsTest {
   @CsvSource({
     "-, FIRST_DEMO",
     "seed=7 rounds=50 training.batch=20 algorithm=fedavg privacy=false, FIRST_DEMO",
-    "training.batch=10, EXPERIMENT",
-    "privacy=true, EXPERIMENT"
+    "training.batch=10, BUNDLED_DEMO",
+    "privacy=true, BUNDLED_DEMO"
   })
   void theFirstDemoStaysShortWithItsOwnValues(String settings, Purpose purpose) {
     assertThat(Purpose.ofDemo(given(settings))).isEqualTo(purpose);

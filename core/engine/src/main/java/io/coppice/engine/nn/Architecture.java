@@ -15,6 +15,9 @@ import java.util.List;
  */
 public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
 
+  /** The network for small images that are learned from scratch. */
+  public static final String TINY = "tiny";
+
   public Architecture {
     checkArgument(
         stack.output().positions() == 1,

@@ -31,6 +31,7 @@ final class Networks {
               Map.entry("resnet18", Networks::resnet18),
               Map.entry("shallow", Networks::shallow),
               Map.entry("tabular", Networks::tabular),
+              Map.entry(Architecture.TINY, Networks::tiny),
               Map.entry("vgg11", Networks::vgg11)));
 
   private static final KaimingNormal RESNET = new KaimingNormal(Fan.OUT);
@@ -161,6 +162,31 @@ final class Networks {
         new Linear("fc2", 84, KaimingUniform.DEFAULT),
         new Relu(),
         new Linear("fc3", classes, KaimingUniform.DEFAULT));
+  }
+
+  /**
+   * For small images. These shapes were the best of about 5,000 parameters on MNIST and CIFAR-10.
+   * Each is clearly worse on the other's images.
+   */
+  private static List<LayerSpec> tiny(Shape input, int classes) {
+    Initialisation weights = new KaimingUniform(1, Fan.IN);
+    List<LayerSpec> layers = new ArrayList<>();
+    if (input.channels() == 1) {
+      layers.add(new Convolution("conv1", 8, 5, 2, 0, true, true, weights));
+      layers.add(new Relu());
+      layers.addAll(pooled(new Convolution("conv2", 12, 3, 1, weights)));
+      layers.addAll(pooled(new Convolution("conv3", 15, 3, 1, weights)));
+    } else {
+      layers.addAll(pooled(new Convolution("conv1", 12, 3, 2, 1, true, true, weights)));
+      layers.addAll(pooled(new Convolution("conv2", 20, 3, 1, weights)));
+    }
+    layers.add(new Flatten());
+    layers.add(new Linear("fc", classes, weights));
+    return layers;
+  }
+
+  private static List<LayerSpec> pooled(Convolution convolution) {
+    return List.of(convolution, new Relu(), new MaxPool(2));
   }
 
   /** For tables with ramps. These already bend each column, so small layers are enough. */

@@ -57,6 +57,19 @@ class OptimiserTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"lenet5, 0.1", "tiny, 0.3"})
+  void theFirstMomentDependsOnTheNetwork(String network, double share) {
+    RunDefinition run =
+        RunDefinition.of(new Overrides().set("model.network=" + network).complete().build(), 0);
+    float[] mean = new float[run.layout().size()];
+    Arrays.fill(mean, 1);
+    double rate = run.definition().getTraining().getServerLearningRate();
+
+    assertThat((double) step(started(run, Mask.full(run.layout())), mean)[0])
+        .isCloseTo(rate * share / 0.101, within(1e-6));
+  }
+
+  @ParameterizedTest
   @EnumSource
   void aParameterTakesTheSameStepsUnderEveryMask(ServerOptimiser rule) {
     RunDefinition run = run(rule);

@@ -91,9 +91,8 @@ class RoundControlTest {
 
   @Test
   void growsWhileNeuronsHelpUpToTheCeiling() {
-    steer(
-        RoundControlTest::falling, 0.05, same -> same, "pruning.width=16", "pruning.max-width=64");
-    assertThat(widths()).containsExactly(16, 32, 64);
+    steer(RoundControlTest::falling, 0.05, same -> same, "pruning.width=16", "max-macs=2700");
+    assertThat(widths()).containsExactly(16, 32, 50);
     assertThat(curve.changes().getFirst())
         .contains("After round 8", "grew from 16 to 32", "0.050 higher");
     assertThat(curve.bestRound(49)).contains(49);
@@ -163,11 +162,7 @@ class RoundControlTest {
 
   @Test
   void aPlausibleLieCannotExceedWhatOwnersAgreedTo() {
-    steer(
-        RoundControlTest::falling,
-        0,
-        own -> new float[] {1, own[1], 9, 1, 0},
-        "pruning.max-width=32");
+    steer(RoundControlTest::falling, 0, own -> new float[] {1, own[1], 9, 1, 0}, "max-macs=1150");
     assertThat(controls).allMatch(control -> control.width() == 32 && control.rate() == 1);
   }
 }

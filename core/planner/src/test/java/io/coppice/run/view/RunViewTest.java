@@ -340,13 +340,17 @@ class RunViewTest {
 
   /** A finished run whose network of 300 and 100 neurons keeps 10 and 10 after round 1. */
   private RunView cut(Evaluation... evaluations) {
+    return cutTo(null, evaluations);
+  }
+
+  private RunView cutTo(Long maxMacs, Evaluation... evaluations) {
     TrainingRun.Builder definition =
         Definitions.run("run")
             .setSignatures(SignatureRule.OPTIONAL)
             .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
             .setRounds(evaluations.length);
     definition.getPruning().setPolicy("units");
-    definition.getPruning().setTargetCost(0.25);
+    definition.setMaxMacs(maxMacs).getPruning().setTargetCost(maxMacs == null ? 0.25 : null);
     definition.getPruning().setDecisions(new DecisionSchedule(1, 1, 1, DecisionUpload.NOTHING));
     definition.getEncoding().setDelta(TensorEncoding.BFLOAT16);
     return play(RunDefinition.of(definition.build(), 42), null, evaluations);
@@ -369,14 +373,22 @@ class RunViewTest {
     assertThat(Assessment.of(harmed).diagnostic().orElseThrow().toString())
         .startsWith(
             "Warning: The model has not recovered from pruning: accuracy from 0.9300 to 0.8000")
-        .contains("the larger one after round 0", "pruning.target-cost above 0.25");
+        .contains("the larger one after round 0", "a larger model with --max-size");
+  }
+
+  @Test
+  void aBudgetRulesOutLargerModelsHoweverGoodTheyAre() {
+    RunView harmed = cutTo(280L, right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
+
+    assertThat(harmed.resultRound()).isEqualTo(2);
+    assertThat(Assessment.of(harmed).text()).contains("from 0.9300 to 0.8000", "a larger budget");
   }
 
   @Test
   void aClassThatLosesItsRecallIsNamed() {
     assertThat(
             Assessment.of(cut(right(50, 50, 0.7), right(75, 75, 0.5), right(100, 44, 0.5))).text())
-        .contains("low recall for 1 (44 %)", "pruning.target-cost");
+        .contains("low recall for 1 (44 %)", "--max-size");
     assertThat(
             Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(100, 18, 0.6))).text())
         .as("no larger model has found the class")

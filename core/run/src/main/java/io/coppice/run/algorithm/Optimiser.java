@@ -4,6 +4,7 @@ import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ServerOptimiser;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -22,6 +23,9 @@ final class Optimiser implements ServerStep {
   private final RunDefinition run;
   private final ServerOptimiser rule;
   private final double rate;
+
+  /** Whether Adam's first moment forgets faster. The tiny network then needs half the rounds. */
+  private final boolean isNimble;
 
   /** In layout order, one vector for each moment. */
   private final float[][] moments;
@@ -44,6 +48,7 @@ final class Optimiser implements ServerStep {
     this.run = run;
     this.rule = run.definition().getTraining().getServerOptimiser();
     this.rate = run.definition().getTraining().getServerLearningRate();
+    this.isNimble = Settings.isTiny(run.definition()) && !run.hasDifferentialPrivacy();
     this.moments = new float[run.momentsPerParameter()][run.layout().size()];
     this.first = moments.length > 0 ? moments[0] : null;
     this.second = moments.length > 1 ? moments[1] : null;
@@ -155,7 +160,10 @@ final class Optimiser implements ServerStep {
   }
 
   private float step(int parameter, double mean) {
-    float m = first[parameter] = (float) (0.9 * first[parameter] + 0.1 * mean);
+    double before = first[parameter];
+    float m =
+        first[parameter] =
+            (float) (isNimble ? 0.7 * before + 0.3 * mean : 0.9 * before + 0.1 * mean);
     float v = second[parameter] = (float) (0.99 * second[parameter] + 0.01 * (mean * mean));
     return (float) (rate * m / (Math.sqrt(v) + 0.001));
   }

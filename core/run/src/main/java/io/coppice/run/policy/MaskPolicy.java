@@ -30,8 +30,7 @@ public interface MaskPolicy {
    * use.
    */
   List<Setting<?>> SPECIAL_SETTINGS =
-      List.of(
-          Settings.DENSITY, Settings.MAX_DENSITY, Settings.TARGET_COST, Settings.INITIAL_PRUNING);
+      List.of(Settings.DENSITY, Settings.MAX_DENSITY, Settings.INITIAL_PRUNING);
 
   /** The {@link #SPECIAL_SETTINGS} that the policy uses. */
   default List<Setting<?>> settings() {

@@ -12,16 +12,15 @@ import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.Setting;
-import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
-import java.util.List;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.ToDoubleFunction;
 
 /**
  * Cuts whole channels and neurons, so the exported model is small and fast in every runtime ({@link
@@ -61,19 +60,8 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   @Override
-  public List<Setting<?>> settings() {
-    return List.of(Settings.TARGET_COST);
-  }
-
-  @Override
   public void check(TrainingRun run) {
     PolicyChecks.noInitialPruning(this, run);
-    Double target = run.getPruning().getTargetCost();
-    checkArgument(
-        target != null && target > 0 && target < 1,
-        "Policy units needs pruning.target-cost above 0 and below 1, not %s: 0.2 makes the"
-            + " model five times cheaper.",
-        target == null ? "none" : target);
     checkArgument(
         run.getRounds() >= MIN_ROUNDS,
         "Policy units cuts in several steps, so the run needs at least %d rounds, not %d.",
@@ -127,9 +115,20 @@ public final class UnitPruning implements MaskPolicy {
   public static double leastCost(Architecture network) {
     Units units = Units.of(network.stack());
     double[] costs = costs(network.stack(), units);
-    double[] equal = new double[units.count()];
-    return UnitDecision.decide(units, all(units), equal, costs, steps(units), 1, 0, 0).cost()
+    return UnitDecision.cost(units, least(units), costs)
         / UnitDecision.cost(units, all(units), costs);
+  }
+
+  /** What remains of a network if all units are cut that may be. */
+  public static LayerStack least(Architecture network) {
+    Units units = Units.of(network.stack());
+    return units.compact(least(units), network.stack());
+  }
+
+  private static BitSet least(Units units) {
+    double[] equal = new double[units.count()];
+    return UnitDecision.decide(units, all(units), equal, BitSet::cardinality, steps(units), 1, 0, 0)
+        .active();
   }
 
   /** Whether a mask lacks whole units, and no other weights. */
@@ -199,31 +198,66 @@ public final class UnitPruning implements MaskPolicy {
       }
       int all = Math.min(rounds.count(), DECISIONS);
       decisions = Math.min(decisions + 1, all);
+      BitSet active = masks.active(round.mask());
+      double[] importance = masks.importance(round.before(), round.delta());
+      return run.definition().getPruning().getTargetCost() == null
+          ? toBudget(active, importance, 1 + all - decisions)
+          : toShare(active, importance, (double) decisions / all);
+    }
+
+    private PruningDecision toShare(BitSet active, double[] importance, double progress) {
       double target = run.definition().getPruning().getTargetCost();
-      double bound = StrictMath.pow(target, (double) decisions / all);
+      double bound = StrictMath.pow(target, progress);
       // A small model would lose a third of its size with one channel too many.
       ModelDefinition model = run.definition().getModel();
       boolean continues = model != null && model.getFrom() != null;
       UnitDecision.Result result =
           UnitDecision.decide(
               units,
-              masks.active(round.mask()),
-              masks.importance(round.before(), round.delta()),
-              costs,
+              active,
+              importance,
+              left -> UnitDecision.cost(units, left, costs),
               steps,
               MAX_DECREASE,
               bound * fullCost,
               continues ? target * fullCost : 0);
+      return decision(result, Map.of("bound", bound));
+    }
+
+    /**
+     * @param remaining decisions, including this one. Each shrinks the network by the same factor
+     */
+    private PruningDecision toBudget(BitSet active, double[] importance, int remaining) {
+      NetworkLimits limits =
+          NetworkLimits.of(run.definition()).stepFrom(compact(active), remaining);
+      ToDoubleFunction<BitSet> excess = left -> limits.excess(compact(left));
+      BitSet gentle =
+          UnitDecision.decide(units, active, importance, excess, steps, MAX_DECREASE, 0, 0)
+              .active();
+      // The budget wins, even if a layer must lose most of its units at once.
+      UnitDecision.Result result =
+          UnitDecision.decide(units, gentle, importance, excess, steps, 1, 0, 0);
+      LayerStack left = compact(result.active());
+      return decision(
+          result,
+          Map.of(
+              "parameters",
+              (double) left.layout().size(),
+              "macs",
+              (double) left.multiplications()));
+    }
+
+    private LayerStack compact(BitSet active) {
+      return units.compact(active, run.architecture().stack());
+    }
+
+    private PruningDecision decision(UnitDecision.Result result, Map<String, Double> own) {
+      Map<String, Double> figures = new HashMap<>(own);
+      figures.put("cost", UnitDecision.cost(units, result.active(), costs) / fullCost);
+      figures.put("units", (double) result.active().cardinality());
       return PruningDecision.of(
               masks.mask(result.active()), result.reachesBound() ? "bound" : "exhausted")
-          .with(
-              Map.of(
-                  "bound",
-                  bound,
-                  "cost",
-                  result.cost() / fullCost,
-                  "units",
-                  (double) result.active().cardinality()));
+          .with(figures);
     }
 
     private boolean learns(RoundOutcome round) {

@@ -114,9 +114,9 @@ final class WidthDecider implements Decider {
 
   private void resize(double lead, double progress) {
     if (lead > LEAD_TO_GROW && progress > CLEAR_PROGRESS && width < ceiling) {
-      width *= 2;
+      width = Math.min(2 * width, ceiling);
     } else if (lead < LEAD_TO_STAY && progress < CLEAR_PROGRESS && width > MIN_WIDTH) {
-      width /= 2;
+      width = Math.max(width / 2, MIN_WIDTH);
       ceiling = width;
     }
   }

@@ -55,7 +55,7 @@ public final class DefinitionValidator {
   /** All problems of a definition; empty if it is valid. */
   public static List<Problem> problems(TrainingRun run) {
     DefinitionValidator rules = new DefinitionValidator(run);
-    Settings.ALL.forEach(rules::range);
+    Settings.STORED.forEach(rules::range);
     if (rules.problems.isEmpty()) {
       rules.agents();
       rules.trustedKeys();
@@ -122,7 +122,7 @@ public final class DefinitionValidator {
         Settings.EPSILON,
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
         algorithm.name());
-    for (Setting<?> width : List.of(Settings.MAX_WIDTH, Settings.WIDTH)) {
+    for (Setting<?> width : List.of(Settings.WIDTH, Settings.WIDEST)) {
       expect(
           defined.usesValidation() || width.value(run).isEmpty(),
           width,

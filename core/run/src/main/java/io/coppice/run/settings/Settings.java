@@ -9,10 +9,12 @@ import static io.coppice.run.SettingType.whole;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.Algorithm;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -71,11 +73,7 @@ public final class Settings {
   private static final long MINUTE_MILLIS = 60_000;
 
   private static final SettingType<Integer> WIDTHS =
-      SettingType.of(
-          "16, 32, 64 or 128",
-          Integer::valueOf,
-          List.of(16, 32, 64, 128)::contains,
-          String::valueOf);
+      whole("a whole number from 4 to 128", RoundControl.MIN_WIDTH, RoundControl.MAX_WIDTH);
 
   private static final String PRUNEFL = "prunefl";
 
@@ -137,7 +135,7 @@ public final class Settings {
           Setting.optional(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; mobilenet for photos and elastic for tables in --data, tabular for columns with ramps, mlp for others",
+                  "lenet5; tiny for small images, mobilenet for photos and elastic for tables in --data, tabular for columns with ramps, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
@@ -429,7 +427,7 @@ public final class Settings {
                   "training.server-learning-rate",
                   ABOVE_ZERO,
                   "0.03",
-                  "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.01"
+                  "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.02 for tiny (colour: 0.015), 0.01"
                       + " for fine-tuning, 0.007 with dpsgd (tabular: 0.02)")
               .otherwise(Settings::serverLearningRate));
 
@@ -463,6 +461,14 @@ public final class Settings {
                   "15, or a fifth of the rounds; 0 if you change rounds, or give privacy.epsilon",
                   "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never")
               .otherwise(_ -> 0));
+
+  public static final Setting<Long> MAX_PARAMETERS =
+      add(
+          Setting.optional(
+              "pruning.max-parameters",
+              SettingType.<Long>of("at least 0", Long::valueOf, n -> n >= 0, String::valueOf),
+              "none",
+              "Parameters that fit into max-size"));
 
   public static final Setting<String> POLICY =
       add(
@@ -517,23 +523,28 @@ public final class Settings {
               .in("pruning.targetDensity")
               .otherwise(run -> run.getPruning().getPolicy().equals("surgeon") ? 0.6 : null));
 
-  public static final Setting<Double> TARGET_COST =
+  public static final Setting<Double> SHARE =
       add(
           Setting.optional(
-                  "pruning.target-cost",
+                  "pruning.share",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
-                  "0.2 with --pruning units; 0.25 or 0.5 where units is the default",
-                  "Cost of the final network as a share of the full one's: 0.2 is five times"
-                      + " cheaper")
-              .otherwise(run -> run.getPruning().getPolicy().equals("units") ? 0.2 : null));
+                  "0.2",
+                  "Share of the network's cost that units leaves without a budget")
+              .in("pruning.targetCost")
+              .otherwise(
+                  run ->
+                      run.getPruning().getPolicy().equals("units") && !DeviceBudget.of(run).isSet()
+                          ? 0.2
+                          : null));
 
-  public static final Setting<Integer> MAX_WIDTH =
+  public static final Setting<Integer> WIDEST =
       add(
           Setting.optional(
-              "pruning.max-width",
-              WIDTHS,
-              "128",
-              "Most neurons per layer that the network of a table may grow to; lower it for weak devices"));
+                  "pruning.widest",
+                  WIDTHS,
+                  "128",
+                  "Most neurons per layer that the network of a table may grow to")
+              .in("pruning.maxWidth"));
 
   public static final Setting<Integer> WIDTH =
       add(
@@ -697,7 +708,12 @@ public final class Settings {
               65_536,
               "Values per shard. Runs with many agents get smaller shards, so that several aggregators sum them"));
 
-  public static final List<Setting<?>> ALL = List.copyOf(DECLARED);
+  /** All that a definition stores, with what only the planner sets. */
+  public static final List<Setting<?>> STORED = List.copyOf(DECLARED);
+
+  /** Those that users can set. */
+  public static final List<Setting<?>> ALL =
+      STORED.stream().filter(one -> !List.of(SHARE, WIDEST, MAX_PARAMETERS).contains(one)).toList();
 
   private Settings() {}
 
@@ -732,9 +748,18 @@ public final class Settings {
     }
     // At 2, the model would swing forever around an optimum that agents reach within a round.
     return switch (run.getTraining().getServerOptimiser()) {
-      case ADAM -> 0.03;
+      case ADAM ->
+          !isTiny(run)
+              ? 0.03
+              : run.getArchitecture().getInputShape().getFirst() == 1 ? 0.02 : 0.015;
       case PLAIN -> DataSettings.haveRamps(run) ? 1.5 : 1;
     };
+  }
+
+  /** Whether a run has the network {@link Architecture#TINY}. */
+  public static boolean isTiny(TrainingRun run) {
+    return ImportedNetwork.isBuiltIn(run)
+        && run.getArchitecture().getNetwork().equals(Architecture.TINY);
   }
 
   /** Whether a run's network is known, and allows {@link #BITS} other than 0. */

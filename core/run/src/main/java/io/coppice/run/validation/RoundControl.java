@@ -28,6 +28,9 @@ public record RoundControl(
   public static final double MAX_LEARNING_RATE = 0.5;
   public static final int MAX_ROUNDS = 50;
 
+  /** The narrowest network that a budget may ask for. Its half is trained, too. */
+  public static final int MIN_WIDTH = 4;
+
   /** The limits on width, learning rate and rounds, as text for the consent form. */
   public static final String LIMITS =
       "up to %d neurons per layer, a learning rate of up to %s, and up to %d rounds"

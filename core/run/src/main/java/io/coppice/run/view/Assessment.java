@@ -7,6 +7,7 @@ import io.coppice.common.Figures;
 import io.coppice.data.ImageFit;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationCurve;
@@ -293,10 +294,13 @@ public record Assessment(Level level, String text) {
   }
 
   private static String remedy(RunDefinition run) {
+    if (DeviceBudget.of(run.definition()).isSet()) {
+      return " Try a larger budget, or more rounds.";
+    }
     PruningPolicy pruning = run.definition().getPruning();
     String setting =
         pruning.getTargetCost() != null
-            ? "pruning.target-cost above " + Notation.plain(pruning.getTargetCost(), 2)
+            ? "larger model with --max-size"
             : pruning.getTargetDensity() != null
                 ? "pruning.density above " + Notation.plain(pruning.getTargetDensity(), 2)
                 : "";

@@ -3,6 +3,7 @@ package io.coppice.run.view;
 import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PolicyFigure;
@@ -15,7 +16,7 @@ import java.util.OptionalDouble;
  * @param effectiveRound first round under this mask
  * @param keptPerLayer active weights per prunable layer
  * @param activeParameters including parameters that cannot be pruned
- * @param cost share of the full network's cost, if the policy has a target for it
+ * @param cost share of the full network's cost, under policy units
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record MaskSize(
@@ -33,7 +34,7 @@ public record MaskSize(
         mask.getEffectiveRound(),
         mask.getLayers().stream().mapToInt(LayerMask::getKept).toArray(),
         mask.getActiveParameters(),
-        run.definition().getPruning().getTargetCost() == null
+        !run.definition().getPruning().getPolicy().equals(UnitPruning.NAME)
             ? OptionalDouble.empty()
             : mask.getFigures().stream()
                 .filter(figure -> figure.getName().equals("cost"))

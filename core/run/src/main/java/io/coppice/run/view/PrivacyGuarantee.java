@@ -19,6 +19,9 @@ import java.util.stream.Stream;
  */
 public record PrivacyGuarantee(double muSquared, List<String> limits) {
 
+  /** Characters for the ids of runs. A model's file has only so much room for these sentences. */
+  private static final int NAMED = 200;
+
   /** What a reader must know about a run that has only secure aggregation. */
   public static final String WITHOUT_NOISE =
       "Secure aggregation hides each partner's update, but this run has no differential privacy:"
@@ -59,10 +62,10 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
       limits.addFirst("This includes the statistics before training.");
     }
     if (counted.size() > 1) {
-      limits.addFirst("This holds for these runs together: " + Figures.list(counted, 12) + ".");
+      limits.addFirst("This holds for these runs together: " + Figures.brief(counted, NAMED) + ".");
     }
     if (!bare.isEmpty()) {
-      limits.addFirst("Records of " + Figures.list(bare, 12) + " are not protected.");
+      limits.addFirst("Records of " + Figures.brief(bare, NAMED) + " are not protected.");
     }
     limits.add(
         "Not covered: other runs on the same records, test data, and "

@@ -2,6 +2,7 @@ package io.coppice.run.view;
 
 import io.coppice.common.Figures;
 import io.coppice.pruning.CostModel;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.Fault;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
@@ -16,6 +17,8 @@ import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
+import io.coppice.run.policy.Surgeon;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
@@ -754,7 +757,11 @@ public final class RunView implements AutoCloseable {
         .or(
             () ->
                 firstVerdict()
-                    .filter(start -> mayBeCutUnasked() && trained.scoresClearlyBelow(start)))
+                    .filter(
+                        start ->
+                            mayBeCutUnasked()
+                                && !cutsToBudget()
+                                && trained.scoresClearlyBelow(start)))
         .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
   }
 
@@ -798,12 +805,21 @@ public final class RunView implements AutoCloseable {
   }
 
   private boolean isSmall(double density) {
-    return density <= LARGER * newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
+    double last = newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
+    return density <= (cutsToBudget() ? last : LARGER * last);
+  }
+
+  /** Such a run cuts until the model fits, so no model with more weights than the last one does. */
+  private boolean cutsToBudget() {
+    return DeviceBudget.of(run.definition()).isSet()
+        && List.of(UnitPruning.NAME, Surgeon.NAME)
+            .contains(run.definition().getPruning().getPolicy());
   }
 
   /**
    * The round that validation has chosen; it may lack a test. Otherwise the best of the small
-   * models, unless one from before a cut is clearly better. Empty if no round was evaluated.
+   * models, unless one from before a cut is clearly better and no budget forbids it. Empty if no
+   * round was evaluated.
    */
   public Optional<RoundProgress> bestTrainedRound() {
     if (isChosenByValidation()) {
@@ -820,6 +836,7 @@ public final class RunView implements AutoCloseable {
         .filter(
             best ->
                 small.isPresent()
+                    && !cutsToBudget()
                     && small.get().verdict().get().scoresClearlyBelow(best.verdict().get()))
         .or(() -> small);
   }

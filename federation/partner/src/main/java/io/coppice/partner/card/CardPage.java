@@ -119,7 +119,14 @@ final class CardPage {
         new Fact("Date", card.path("trained").asText().replaceFirst("T.*", "")),
         new Fact("Network", card.path("network").asText() + ", " + parameters),
         size(card),
+        new Fact("Device budget", ModelCard.budget(card).options()),
         new Fact("File size", Figures.bytes(card.path("bytes").asLong())),
+        new Fact(
+            "Multiplications",
+            Figures.count(card.path("multiplications").asLong()) + " per answer"),
+        new Fact(
+            "RAM",
+            "about " + Figures.bytes(card.path("ramBytes").asLong()) + ", without the weights"),
         new Fact(
             "Time per answer",
             millis + " ms or less with Coppice, on the machine that wrote this card"),

@@ -24,6 +24,8 @@ import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
+import io.coppice.run.DeviceBudget;
+import io.coppice.run.Footprint;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.view.Assessment;
@@ -116,6 +118,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
                     .put("prunedSince", model.mask().density() < found.evaluated().getDensity())));
     json.set("pruning", PruningSavings.of(view, Optional.of(model)).json());
     run.algorithm().remarks(run, model).forEach(card::warn);
+    card.note(DeviceBudget.of(run.definition()));
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
     view.validation().width(model.round()).ifPresent(width -> json.put("width", width));
@@ -142,6 +145,56 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       json.put("assessment", assessment.text());
     }
     return card;
+  }
+
+  private void note(DeviceBudget budget) {
+    if (budget.maxBytes() != DeviceBudget.UNLIMITED) {
+      json.put("maxSize", budget.maxBytes());
+    }
+    if (budget.maxMacs() != DeviceBudget.UNLIMITED) {
+      json.put("maxMacs", budget.maxMacs());
+    }
+    if (!budget.holds(model)) {
+      warn(
+          Diagnostic.warning(
+              "over-budget",
+              "This model does not fit %s, because it is from before the last pruning.",
+              budget.options()));
+    }
+  }
+
+  /** That of the model's run. */
+  public DeviceBudget budget() {
+    return budget(json);
+  }
+
+  static DeviceBudget budget(JsonNode card) {
+    return new DeviceBudget(
+        card.path("maxSize").asLong(DeviceBudget.UNLIMITED),
+        card.path("maxMacs").asLong(DeviceBudget.UNLIMITED));
+  }
+
+  /** What the model needs of a device, in sentences. It takes a moment to measure the time. */
+  public String needs() {
+    measure();
+    return "The model needs %s as ONNX, about %s of RAM, and %s per answer (%s ms here).%s"
+        .formatted(
+            Figures.bytes(Footprint.of(model).bytes()),
+            Figures.bytes(json.path("ramBytes").asLong()),
+            Figures.count(json.path("multiplications").asLong(), "multiplication"),
+            Figures.digits(1000 * json.path("secondsPerAnswer").asDouble(), 2),
+            budget().isSet()
+                ? " That %s %s."
+                    .formatted(budget().holds(model) ? "fits" : "does NOT fit", budget().options())
+                : "");
+  }
+
+  private void measure() {
+    if (!json.has("secondsPerAnswer")) {
+      json.put("secondsPerAnswer", secondsPerAnswer());
+      long values = CompactModel.of(model).architecture().stack().peakValues();
+      json.put("multiplications", Footprint.of(model).macs()).put("ramBytes", Float.BYTES * values);
+    }
   }
 
   /** The model that a run began with was trained by an earlier run, or outside of Coppice. */
@@ -446,9 +499,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** Writes the card for a file that holds the model, and returns the page. */
   public Path writeBeside(Path file) throws IOException {
-    if (!json.has("secondsPerAnswer")) {
-      json.put("secondsPerAnswer", secondsPerAnswer());
-    }
+    measure();
     String text = json.put("bytes", Files.size(file)).put("sha256", digest(file)).toPrettyString();
     String html = CardPage.of(JSON.readTree(text), summary(), warnings());
     Path page = Path.of(file + ".card.html");

@@ -199,6 +199,13 @@ final class FinishedRuns {
       return;
     }
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view);
+    if (!card.budget().holds(card.model())) {
+      say.accept(
+          Diagnostic.info(
+              "Run %s ended before its model fitted %s, so nothing changes for you.",
+              run.id(), card.budget().options()));
+      return;
+    }
     replay.growingSums().ifPresent(card::warn);
     replay.growingSums().ifPresent(warning -> say.accept(warning.about(run.id())));
     try {

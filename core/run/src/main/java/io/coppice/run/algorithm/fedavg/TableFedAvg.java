@@ -58,7 +58,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
         Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
         Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
         Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
-        Settings.MAX_WIDTH.otherwise(_ -> RoundControl.MAX_WIDTH),
+        Settings.WIDEST.otherwise(_ -> RoundControl.MAX_WIDTH),
         Settings.WIDTH.otherwise(run -> Math.min(64, run.getPruning().getMaxWidth())),
         Settings.BITS.otherwise(FedAvg::bits),
         Settings.IMPORTANCE_ENCODING.otherwise(
@@ -96,7 +96,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
             && pruning.getMaxWidth() != null
             && pruning.getWidth() <= pruning.getMaxWidth(),
         Settings.WIDTH,
-        "pruning.width is %s; it must be at most pruning.max-width, %s.",
+        "pruning.width is %s; it must be at most %s to fit the budget.",
         pruning.getWidth(),
         pruning.getMaxWidth());
     problems.expect(

@@ -1,0 +1,274 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.common.user.UserError;
+import io.coppice.engine.model.Mask;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.pruning.UnitMasks;
+import io.coppice.run.DeviceBudget;
+import io.coppice.run.Footprint;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.RoundOutcome;
+import io.coppice.run.view.PrivacyGuarantee;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.util.List;
+import java.util.Random;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class BudgetDefaultsTest {
+
+  private static final KeyPair KEY = Signatures.newKeyPair();
+  private static final String OWN = "model.file=../learning/src/test/resources/onnx/";
+  private static final String COLUMNS =
+      " data.columns=[{\"name\":\"x\",\"kind\":\"number\"},{\"name\":\"y\",\"kind\":\"number\"}]";
+  private static final String TABLE = "algorithm=fedavg-table data.classes=[a,b]" + COLUMNS;
+  private static final Pattern SMALLEST = Pattern.compile("it can meet is (.*?)\\.(?: |$)");
+
+  private final Random random = new Random(1);
+
+  @TempDir private Path directory;
+
+  /** Settings are separated by spaces, and a budget may also be given as options. */
+  private static RunDefinition define(String settings, Facts facts) {
+    Overrides given = new Overrides().set("rounds=20");
+    Stream.of(settings.replaceAll("--(\\S+) ", "$1=").strip().split(" +")).forEach(given::set);
+    return RunDefinition.of(Plans.define(given, facts.with(LocalPartners.of(3, _ -> KEY))), 0);
+  }
+
+  private static RunDefinition define(String settings) {
+    return define(settings, Facts.of(Purpose.OPERATOR));
+  }
+
+  private static RunDefinition after(RunDefinition earlier, Mask mask, String settings) {
+    return define("seed=1 " + settings, Plans.after(earlier, mask, List.of()));
+  }
+
+  private float[] noise(RunDefinition run) {
+    float[] values = new float[run.layout().size()];
+    IntStream.range(0, values.length).forEach(i -> values[i] = 0.01f + random.nextFloat());
+    return values;
+  }
+
+  /** The largest mask that a run can end with, after random updates. */
+  private Mask lastMask(RunDefinition run, Mask first) {
+    if (run.usesValidation()) {
+      int widest = run.definition().getPruning().getMaxWidth();
+      return UnitMasks.ofWidth(run.architecture().stack(), widest);
+    }
+    Decider decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
+    Mask mask = first;
+    for (int round = 0; round <= run.lastRound(); round++) {
+      if (run.newMaskAfter(round)) {
+        float[] model = noise(run);
+        mask =
+            decider
+                .decide(
+                    new RoundOutcome(run, run.cost(), round, mask, model, noise(run), model, null))
+                .mask();
+      }
+    }
+    return mask;
+  }
+
+  /** Writes a model with the longest texts that its file can have. */
+  private Footprint exported(RunDefinition run, Mask mask) throws IOException {
+    float[] weights = noise(run);
+    TrainedModel model =
+        new TrainedModel(
+            "r".repeat(64),
+            Integer.MAX_VALUE,
+            Integer.MAX_VALUE,
+            run.architecture(),
+            run.loss(),
+            run.dataSpec(),
+            mask,
+            weights,
+            longestGuarantee(run),
+            run.logitOffsets());
+    TrainedModel compact =
+        CompactModel.of(run.hasDifferentialPrivacy() ? model : model.adapted(weights));
+    Path file = directory.resolve("model.onnx");
+    OnnxFile.write(compact, "10.10.10-SNAPSHOT", file);
+    return new Footprint(Files.size(file), compact.architecture().stack().multiplications());
+  }
+
+  /** That of a long series, in which every other run has noise. */
+  private static String longestGuarantee(RunDefinition run) {
+    List<RunDefinition> series =
+        IntStream.range(0, run.hasDifferentialPrivacy() ? 40 : 0)
+            .mapToObj(
+                i -> {
+                  TrainingRun one = TrainingRun.newBuilder(run.definition()).build();
+                  one.setRunId("%064d".formatted(i));
+                  one.getPrivacy().setEpsilon(i % 2 == 0 ? 1.0 : null);
+                  one.getPrivacy().setStatisticsEpsilon(1.0);
+                  EarlierRound from = new EarlierRound("%064d".formatted(i + 1), 0, null);
+                  one.setModel(new ModelDefinition(List.of(), null, from, true));
+                  return new RunDefinition(one, 0, run.network(), null, run.layout());
+                })
+            .toList();
+    return series.isEmpty()
+        ? ""
+        : String.join(" ", PrivacyGuarantee.of(series.getFirst(), () -> series).ofModel());
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "privacy=false",
+        "model.input=[3,32,32]",
+        "model.network=lenet5 data.classes=[a,b,c] data.shares=[0.9,0.07,0.03]",
+        "model.network=conv2 model.input=[1,8,8]",
+        "model.network=conv4",
+        "model.network=logistic",
+        "model.network=lenet5 pruning.policy=snip pruning.density=0.5",
+        "privacy.epsilon=3 model.network=shallow data.classes=[a,b]" + COLUMNS,
+        TABLE,
+        "algorithm=fedavg-table data.target.mean=3 data.target.deviation=2" + COLUMNS,
+        OWN + "cnn1d_sensor.onnx",
+        OWN + "cnn_batchnorm_new.onnx",
+        OWN + "cnn_densely_connected.onnx",
+        OWN + "cnn_groupnorm_excitation.onnx",
+        OWN + "keyword_dscnn.onnx",
+        OWN + "mlp_layernorm_gelu.onnx",
+        OWN + "mlp_table.onnx",
+        OWN + "mobilenetv2_small.onnx",
+        OWN + "nhwc_input.onnx",
+        OWN + "resnet8.onnx",
+        OWN + "scikit_pipeline.onnx"
+      })
+  void aRunIsRefusedOrItsFileFits(String settings) throws IOException {
+    RunDefinition roomy = define(settings + " max-size=1GB");
+    Footprint full = Footprint.of(roomy.definition(), roomy.architecture());
+    for (int trial = 0; trial < 6; trial++) {
+      DeviceBudget budget =
+          new DeviceBudget(
+              trial % 3 == 0 ? DeviceBudget.UNLIMITED : shareOf(full.bytes()),
+              trial % 3 == 1 ? DeviceBudget.UNLIMITED : shareOf(full.macs()));
+      RunDefinition run;
+      try {
+        run = define(settings + " " + budget.options());
+        assertThat(DeviceBudget.of(run.definition())).isEqualTo(budget);
+      } catch (UserError refusal) {
+        Matcher smallest = SMALLEST.matcher(refusal.getMessage());
+        assertThat(smallest.find()).as(refusal.getMessage()).isTrue();
+        run = define(settings + " " + smallest.group(1));
+        budget = DeviceBudget.of(run.definition());
+      }
+      Mask first = Mask.full(run.layout());
+
+      Footprint file = exported(run, lastMask(run, first));
+
+      assertThat(budget.holds(file)).as("%s holds %s", budget, file).isTrue();
+    }
+  }
+
+  /** From a thousandth to a little more than all. */
+  private long shareOf(long whole) {
+    return 1 + (long) (1.2 * whole * Math.pow(0.001, Math.pow(random.nextDouble(), 2)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "max-size=20kB, tiny, none",
+    "max-size=10kB, tiny, units",
+    "max-macs=100k, tiny, units",
+    "'model.input=[3,32,32] max-size=30kB', tiny, none",
+    "model.network=lenet5 max-size=1MB, lenet5, none",
+    "model.network=lenet5 max-size=50kB, lenet5, units"
+  })
+  void aNetworkThatFitsStaysDenseAndNobodyIsAsked(String settings, String network, String policy) {
+    RunDefinition run = define(settings + " rounds=50");
+
+    assertThat(run.architecture().network()).isEqualTo(network);
+    assertThat(run.definition().getPruning().getPolicy()).isEqualTo(policy);
+    assertThat(Recipe.deviations(run)).isEmpty();
+  }
+
+  @Test
+  void aCutWastesLittleOfTheBudget() throws IOException {
+    RunDefinition run = define("model.network=lenet5 max-size=50kB");
+
+    assertThat(exported(run, lastMask(run, Mask.full(run.layout()))).bytes())
+        .isBetween(45_000L, 50_000L);
+  }
+
+  @Test
+  void noBudgetWidensATable() {
+    assertThat(define(TABLE + " max-size=1GB").definition().getPruning())
+        .extracting("width", "maxWidth")
+        .containsExactly(64, 128);
+  }
+
+  @Test
+  void aSeriesKeepsOrLowersItsBudget() throws IOException {
+    RunDefinition first = define("model.network=lenet5 max-size=50kB");
+    Mask cut = lastMask(first, Mask.full(first.layout()));
+
+    RunDefinition same = after(first, cut, "");
+    RunDefinition lower = after(first, cut, "max-size=20kB");
+
+    assertThat(same.prunesNothing()).isTrue();
+    assertThat(same.definition().getMaxSize()).isEqualTo(50_000);
+    assertThat(exported(lower, lastMask(lower, cut)).bytes()).isLessThanOrEqualTo(20_000);
+    assertThat(after(first, cut, "max-size=none").prunesNothing()).isTrue();
+    assertThat(
+            after(
+                    first,
+                    cut,
+                    "data.classes="
+                        + IntStream.range(0, 100).boxed().toList().toString().replace(" ", ""))
+                .prunesNothing())
+        .as("new classes need room")
+        .isFalse();
+    assertThatThrownBy(() -> after(first, cut, "max-size=1kB"))
+        .hasMessageContainingAll("the smallest budget", "needs a fresh start");
+  }
+
+  @Test
+  void aSeriesOfTablesNarrowsToALowerBudget() {
+    RunDefinition first = define(TABLE);
+    Mask wide = UnitMasks.ofWidth(first.architecture().stack(), 128);
+
+    assertThat(after(first, wide, "max-macs=500").definition().getPruning())
+        .extracting("width", "maxWidth")
+        .containsExactly(20, 20);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "max-size=50 | a size such as 50kB",
+        "max-macs=0 | a number such as 200k",
+        "max-size=10kB rounds=5 | at least 8 rounds",
+        "max-size=10kB pruning.policy=prunefl | leave --pruning out",
+        "max-size=1MB model.file=src/test/resources/gru.npz model.network=mlp | or an ONNX file"
+      })
+  void aBudgetThatCannotWorkIsRefused(String settings, String sentence) {
+    assertThatThrownBy(() -> define(settings)).hasMessageContaining(sentence);
+  }
+}
