@@ -20,6 +20,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -49,11 +50,13 @@ public final class Blender {
   private static final double PRIOR_ROWS = 10;
 
   /**
-   * Two blends of the same members.
+   * Blends of the same members.
    *
    * @param alone gives the common model no weight, so it is the best that the partner can do alone
+   * @param together fits the device; it may be the common model alone
+   * @param unlimited what {@code together} would be on any device; empty if that fits
    */
-  public record Blends(Blend alone, Blend together) {}
+  public record Blends(Blend alone, Blend together, Optional<Blend> unlimited) {}
 
   /**
    * @param trial has not trained on the held-out rows, although they chose its weights and sizes
@@ -111,8 +114,9 @@ public final class Blender {
    * weights.
    *
    * @param all the rows of {@code train} and {@code heldOut}; neither may be empty
+   * @param fits whether the device holds the common model with a blend
    */
-  public Result fit(Dataset train, Dataset heldOut, Dataset all) {
+  public Result fit(Dataset train, Dataset heldOut, Dataset all, Predicate<Blend> fits) {
     BoostedTrees trees = searchTrees(train, heldOut);
     Dataset cached = train.cached();
     List<float[]> networks = STEPS.stream().map(steps -> trainNetwork(cached, steps)).toList();
@@ -123,36 +127,71 @@ public final class Blender {
             .boxed()
             .min(Comparator.comparingDouble(i -> error(truth, trials.get(i))))
             .orElseThrow();
-    double[] ofTrees = answers(logits(trees, cells(heldOut), new float[truth.length]));
-    double[] ofCommon = answers(common.predictor(BATCH), heldOut);
-    Weights alone = weigh(truth, ofTrees, trials.get(best), Optional.empty());
-    Weights together = weigh(truth, ofTrees, trials.get(best), Optional.of(ofCommon));
-
     TreeBooster again = new TreeBooster(all, columns, outputs);
     for (int size = 1; size < trees.size(); size++) {
       pause.run();
       again.grow();
     }
-    float[] onAll = trainNetwork(all.cached(), STEPS.get(best));
+    Members trial = new Members(trees, networks.get(best));
+    Members onAll =
+        new Members(again.first(trees.size()), trainNetwork(all.cached(), STEPS.get(best)));
+
+    Optional<double[]> ofCommon = Optional.of(answers(common.predictor(BATCH), heldOut));
+    Optional<double[]> ofNetwork = Optional.of(trials.get(best));
+    Optional<double[]> none = Optional.empty();
+    Mix alone = weigh(heldOut, trees, trees.size(), ofNetwork, none);
+    Mix together = weigh(heldOut, trees, trees.size(), ofNetwork, ofCommon);
+    if (fits.test(onAll.blend(together))) {
+      return new Result(
+          trial.blends(alone, together, together), onAll.blends(alone, together, together));
+    }
+    Mix fitting = weigh(heldOut, trees, 0, none, ofCommon);
+    for (Optional<double[]> own : List.of(none, ofNetwork)) {
+      Mix mix = weigh(heldOut, trees, mostTrees(onAll, own.isPresent(), fits), own, ofCommon);
+      if (mix.error < fitting.error && fits.test(onAll.blend(mix))) {
+        fitting = mix;
+      }
+    }
     return new Result(
-        blends(alone, together, trees, networks.get(best)),
-        blends(alone, together, again.first(trees.size()), onAll));
+        trial.blends(alone, fitting, together), onAll.blends(alone, fitting, together));
   }
 
-  private static Blends blends(
-      Weights alone, Weights together, BoostedTrees trees, float[] network) {
-    List<Blend> both =
-        Stream.of(alone, together)
-            .map(
-                weights ->
-                    new Blend(
-                        weights,
-                        Optional.of(trees).filter(_ -> weights.trees() > 0),
-                        Optional.of(network).filter(_ -> weights.network() > 0),
-                        0,
-                        1))
-            .toList();
-    return new Blends(both.getFirst(), both.getLast());
+  /** The weights of a blend with its first {@code trees}, and its error on held-out rows. */
+  private record Mix(Weights weights, int trees, double error) {}
+
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Members(BoostedTrees trees, float[] network) {
+
+    Blend blend(Mix mix) {
+      return new Blend(
+          mix.weights,
+          mix.weights.trees() > 0 ? Optional.of(trees.first(mix.trees)) : Optional.empty(),
+          Optional.of(network).filter(_ -> mix.weights.network() > 0),
+          0,
+          1);
+    }
+
+    Blends blends(Mix alone, Mix fitting, Mix unlimited) {
+      return new Blends(
+          blend(alone),
+          blend(fitting),
+          Optional.of(unlimited).filter(mix -> !mix.equals(fitting)).map(this::blend));
+    }
+  }
+
+  /** A binary search. Later trees only correct the earlier ones, so they go first. */
+  private static int mostTrees(Members members, boolean hasNetwork, Predicate<Blend> fits) {
+    Weights weights = hasNetwork ? new Weights(0.5, 0.5, 0) : new Weights(1, 0, 0);
+    int low = 0;
+    for (int high = members.trees.size(); low < high; ) {
+      int middle = (low + high + 1) / 2;
+      if (fits.test(members.blend(new Mix(weights, middle, 0)))) {
+        low = middle;
+      } else {
+        high = middle - 1;
+      }
+    }
+    return low;
   }
 
   /** Boosts with early stopping. */
@@ -198,17 +237,37 @@ public final class Blender {
     return model;
   }
 
-  /** The weights with the lowest squared error, plus a penalty for unequal ones. */
-  private Weights weigh(double[] truth, double[] trees, double[] own, Optional<double[]> common) {
-    double[] third = common.orElse(new double[truth.length]);
-    double equal = common.isPresent() ? 1.0 / 3 : 0.5;
-    Weights even = new Weights(equal, equal, common.isPresent() ? equal : 0);
+  /**
+   * The weights with the lowest squared error, plus a penalty for unequal ones. Members without
+   * answers get none.
+   *
+   * @param size how many of the trees to use
+   */
+  private Mix weigh(
+      Dataset heldOut,
+      BoostedTrees boosted,
+      int size,
+      Optional<double[]> network,
+      Optional<double[]> common) {
+    double[] truth = truth(heldOut);
+    double[] absent = new double[truth.length];
+    double[] trees =
+        size == 0
+            ? absent
+            : answers(logits(boosted.first(size), cells(heldOut), new float[truth.length]));
+    double[] own = network.orElse(absent);
+    double[] third = common.orElse(absent);
+    double equal =
+        1.0 / Stream.of(size > 0, network.isPresent(), common.isPresent()).filter(is -> is).count();
+    Weights even =
+        new Weights(
+            size > 0 ? equal : 0, network.isPresent() ? equal : 0, common.isPresent() ? equal : 0);
     double penalty =
         PRIOR_ROWS * outputs / truth.length * error(truth, mean(even, trees, own, third));
     Weights best = even;
     double lowest = Double.POSITIVE_INFINITY;
     for (int c = 0; c <= (common.isPresent() ? GRID : 0); c++) {
-      for (int t = 0; t <= GRID - c; t++) {
+      for (int t = network.isPresent() ? 0 : GRID - c; t <= (size > 0 ? GRID - c : 0); t++) {
         int n = GRID - c - t;
         Weights weights = new Weights((double) t / GRID, (double) n / GRID, (double) c / GRID);
         double found =
@@ -223,7 +282,7 @@ public final class Blender {
     if (!Double.isFinite(lowest)) {
       throw new IllegalArgumentException("Some answers of the models are not numbers.");
     }
-    return best;
+    return new Mix(best, size, error(truth, mean(best, trees, own, third)));
   }
 
   private static double[] mean(Weights weights, double[] trees, double[] own, double[] common) {

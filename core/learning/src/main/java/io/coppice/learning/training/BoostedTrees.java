@@ -41,6 +41,14 @@ public record BoostedTrees(int[] inputs, float[] thresholds, float[] leaves) {
     return inputs.length / SLOTS;
   }
 
+  /** Returns the first trees, at least one. */
+  public BoostedTrees first(int count) {
+    return new BoostedTrees(
+        Arrays.copyOf(inputs, count * SLOTS),
+        Arrays.copyOf(thresholds, count * SLOTS),
+        Arrays.copyOf(leaves, count * SLOTS * outputs()));
+  }
+
   /** Returns the number of values in a leaf. */
   public int outputs() {
     return leaves.length / inputs.length;

@@ -113,7 +113,8 @@ class BlenderTest {
     List<Row> rows = rows(300);
     Dataset test = table(rows, outputs);
 
-    Blender.Result found = new Blender(common, () -> {}).fit(parts.train(), parts.test(), all);
+    Blender.Result found =
+        new Blender(common, () -> {}).fit(parts.train(), parts.test(), all, _ -> true);
 
     Blend blend = found.onAll().together();
     assertThat(blend.weights().common()).isLessThan(0.2);
@@ -189,7 +190,10 @@ class BlenderTest {
     Datasets.Parts parts = Datasets.holdOut(all);
 
     Blend alone =
-        new Blender(common, () -> {}).fit(parts.train(), parts.test(), all).onAll().alone();
+        new Blender(common, () -> {})
+            .fit(parts.train(), parts.test(), all, _ -> true)
+            .onAll()
+            .alone();
 
     assertThat(alone.weights().network()).isGreaterThan(0.3);
     assertThat(error(common.blended(alone), table)).isLessThan(5);

@@ -14,6 +14,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.DeviceBudget;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -74,6 +75,11 @@ record ModelChoice(
       test(common);
     }
     Optional<String> objection = old.flatMap(card -> objection(card, common, canCompare));
+    DeviceBudget budget = common.budget();
+    boolean isOutgrown =
+        objection.isEmpty()
+            && budget.isSet()
+            && best.filter(name -> !budget.holds(OnnxFile.read(store.file(name)))).isPresent();
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =
           old.filter(card -> isWorseBranch(common, card))
@@ -91,9 +97,39 @@ record ModelChoice(
             ? best.flatMap(name -> loss(common, name, isUnseen))
             : Optional.empty();
     String name = store.add(series, common);
+    Supplier<Optional<TrainedModel>> adapted = canCompare ? adaptation : Optional::empty;
+    if (isOutgrown) {
+      // A model that the device cannot hold is no rival, however well it scores.
+      Optional<String> price = objection.or(() -> loss).map(why -> ", although it " + why);
+      say.accept(
+          Diagnostic.warningOrInfo(
+              price.isPresent(),
+              "smaller-budget",
+              "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
+                  .formatted(best.orElseThrow(), budget.options(), name, price.orElse(""))));
+      settleBoth(name, common, adapted, Optional.empty(), Optional.empty(), Optional.empty());
+    } else {
+      settleBoth(name, common, adapted, best.filter(_ -> canCompare), objection, loss);
+    }
+  }
+
+  /**
+   * Decides on the stored common model, and then on the adapted one.
+   *
+   * @param best the model to compare the adapted one with
+   * @param objection what rules both out
+   * @param loss how the common model loses to the best one, if it does
+   */
+  private void settleBoth(
+      String name,
+      ModelCard common,
+      Supplier<Optional<TrainedModel>> adaptation,
+      Optional<String> best,
+      Optional<String> objection,
+      Optional<String> loss)
+      throws IOException {
     // Training data cannot show whether it beats an adapted model, so that one serves meanwhile.
-    boolean waits =
-        canCompare && objection.isEmpty() && !isUnseen && best.filter(store::isAdapted).isPresent();
+    boolean waits = objection.isEmpty() && !isUnseen && best.filter(store::isAdapted).isPresent();
     if (waits) {
       say.accept(
           Diagnostic.info(
@@ -105,7 +141,7 @@ record ModelChoice(
 
     common.rareClasses().forEach(say);
     Optional<String> settled = store.bestOf(series);
-    ModelCard adapted = canCompare ? adaptation.get().map(common::adapted).orElse(null) : null;
+    ModelCard adapted = adaptation.get().map(common::adapted).orElse(null);
     if (adapted == null && common.json().has("joining")) {
       common.writeBeside(store.file(name));
       store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);

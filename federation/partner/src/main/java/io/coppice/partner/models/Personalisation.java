@@ -27,6 +27,7 @@ import io.coppice.learning.training.Scores;
 import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.model.InitialModel;
@@ -42,6 +43,7 @@ import java.util.function.BiPredicate;
 import java.util.function.DoubleFunction;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
@@ -62,6 +64,7 @@ import java.util.stream.IntStream;
  * @param gain of that choice over the partner alone; empty if the samples are too few
  * @param adaptationGain of the adapted model over the common one; likewise
  * @param skipped why there is no adapted model
+ * @param unlimited score of the blend that the budget rules out, if it does
  * @param aloneModel the best model that the partner can train alone
  * @param model the one to keep, chosen on all samples
  */
@@ -77,6 +80,7 @@ public record Personalisation(
     Optional<Interval> adaptationGain,
     Optional<Skipped> skipped,
     boolean keepsAdapted,
+    Optional<Double> unlimited,
     TrainedModel aloneModel,
     TrainedModel model) {
 
@@ -151,13 +155,17 @@ public record Personalisation(
       Optional<Dataset> test,
       Runnable pause) {
     return Blender.canBlend(common)
-        ? blend(common, own, test, pause)
+        ? blend(DeviceBudget.of(run.definition()), common, own, test, pause)
         : fineTune(run, common, initial, own, test, pause);
   }
 
   /** The blend is kept, unless test data clearly favour the common model. */
   private static Personalisation blend(
-      TrainedModel common, Dataset own, Optional<Dataset> test, Runnable pause) {
+      DeviceBudget budget,
+      TrainedModel common,
+      Dataset own,
+      Optional<Dataset> test,
+      Runnable pause) {
     UnaryOperator<Dataset> preprocess =
         data -> data.preprocess(common.data(), common.architecture().stack().input());
     Dataset rows = preprocess.apply(own);
@@ -165,7 +173,8 @@ public record Personalisation(
     boolean areAlike = Neighbours.areAlike(rows, common.data().columns());
     // Random rows would let the own blend overfit, and so exaggerate what joining gave.
     Datasets.Parts parts = areAlike ? holdOutBlocks(all) : holdOut(all);
-    Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all);
+    Predicate<Blend> fits = blend -> budget.holds(common.blended(blend));
+    Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all, fits);
     Blender.Blends scored = test.isPresent() ? found.onAll() : found.trial();
     Tested tested =
         new Tested(
@@ -185,7 +194,7 @@ public record Personalisation(
         (gain, _) ->
             scored.together().weights().common() < 1
                 && (test.isEmpty() || gain.filter(range -> range.high() < 0).isEmpty());
-    return compare(common, alone, blended, wins, tested);
+    return compare(common, alone, blended, wins, tested, scored.unlimited());
   }
 
   private static Dataset sample(Dataset rows) {
@@ -235,7 +244,12 @@ public record Personalisation(
       BiPredicate<Optional<Interval>, Double> wins =
           (gain, _) -> shifted.isPresent() && gain.filter(found -> found.high() < 0).isEmpty();
       return compare(
-          common, new Own(dense.apply(head.solve(train, initial))), adapted, wins, judge);
+          common,
+          new Own(dense.apply(head.solve(train, initial))),
+          adapted,
+          wins,
+          judge,
+          Optional.empty());
     }
     SoloTrainer solo = run.soloTrainer(initial, pause);
     Trial baseline = solo.search(parts.train(), parts.test(), run.soloLearningRate());
@@ -271,7 +285,7 @@ public record Personalisation(
                     .isPresent();
     Own adapted =
         new Own(common.adapted(onAll), common.adapted(test.isPresent() ? onAll : trial.model()));
-    return compare(common, alone, adapted, wins, judge);
+    return compare(common, alone, adapted, wins, judge, Optional.empty());
   }
 
   private static boolean areNewCases(Dataset tested, Dataset train) {
@@ -329,6 +343,7 @@ public record Personalisation(
         Optional.empty(),
         Optional.of(why),
         false,
+        Optional.empty(),
         alone.model,
         common);
   }
@@ -342,7 +357,8 @@ public record Personalisation(
       Own alone,
       Own adapted,
       BiPredicate<Optional<Interval>, Double> wins,
-      Tested tested) {
+      Tested tested,
+      Optional<Blend> unlimited) {
     Scores scores = scores(common, tested.samples);
     float[] ofAlone = outputs(alone.scored, tested.samples);
     float[] ofCommon = outputs(common, tested.samples);
@@ -372,6 +388,7 @@ public record Personalisation(
         gain,
         Optional.empty(),
         adapts,
+        unlimited.map(blend -> scores.of(outputs(common.blended(blend), tested.samples))),
         alone.model,
         adapts ? adapted.model : common);
   }
@@ -454,7 +471,13 @@ public record Personalisation(
                     100 * shares.trees(), 100 * shares.network(), 100 * shares.common()))
         .ifPresent(lines::add);
     skipped.ifPresent(why -> lines.add(why.text));
-    if (skipped.isEmpty() && !keepsAdapted) {
+    unlimited.ifPresent(
+        score ->
+            lines.add(
+                format(
+                    "The run's budget leaves %s room for your own models. Without it, a blend would score %s instead of %s. The score alone ignores the budget.",
+                    keepsAdapted ? "little" : "too little", text(score), text(kept))));
+    if (skipped.isEmpty() && unlimited.isEmpty() && !keepsAdapted) {
       boolean isUnsure = adaptationGain.filter(found -> found.low() > 0).isPresent();
       lines.add(
           "You keep the common model. A personalised one against it: %s.%s"

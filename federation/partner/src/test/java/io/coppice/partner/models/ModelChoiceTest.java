@@ -17,6 +17,7 @@ import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.Footprint;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -112,6 +113,21 @@ class ModelChoiceTest {
     assertThat(offer(model("s3", 103))).isEqualTo("s3");
     assertThat(offer(model("s4", 106))).isEqualTo("s3");
     assertThat(told.getLast()).contains("accuracy 0.9700, and s1 has", "accuracy 1.0000. To");
+  }
+
+  @Test
+  void aModelThatExceedsALowerBudgetGoesAlthoughItIsBetter() throws IOException {
+    ModelCard roomy = model("a2", 150);
+    roomy.json().put("maxSize", 1_000_000);
+    ModelCard tight = model("a3", 150);
+    tight.json().put("maxSize", Footprint.of(tight.model()).bytes());
+
+    String first = offer(model("a1-whose-long-name-fills-the-file", 100));
+
+    assertThat(offer(roomy)).isEqualTo(first);
+    assertThat(offer(tight)).isEqualTo("a3");
+    assertThat(told)
+        .anyMatch(line -> line.matches("Warning: .* does not fit --max-size .*although.*"));
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Scores;
 import io.coppice.partner.models.Personalisation.Skipped;
 import io.coppice.planner.Overrides;
+import io.coppice.run.Footprint;
 import io.coppice.run.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,6 +28,8 @@ import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * The others' patients are ill if a is high. With sigmoids, the model is fine-tuned, not blended.
@@ -121,6 +124,25 @@ class PersonalisationTest {
     assertThat(found.kept()).isGreaterThan(0.88).isCloseTo(found.alone(), within(0.01));
     assertThat(found.model().privacy()).doesNotContain("Epsilon").contains("does not protect");
     assertThat(found.report()).anyMatch(line -> line.contains("Joining added nothing"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"3000, , common", "15000, , blended", ", 100, blended", "50000, , blended"})
+  void theBudgetWinsOverTheBlend(Long maxSize, Long maxMacs, String keeps) throws IOException {
+    run.definition().setMaxSize(maxSize);
+    run.definition().setMaxMacs(maxMacs);
+    Path file = directory.resolve("kept.onnx");
+
+    Personalisation found = blend(patients(600, false), patients(500, false));
+    found.save(file);
+
+    assertThat(found.keeps()).isEqualTo(keeps);
+    assertThat(Files.size(file)).isLessThanOrEqualTo(maxSize == null ? Long.MAX_VALUE : maxSize);
+    assertThat(Footprint.of(found.model()).macs())
+        .isLessThanOrEqualTo(maxMacs == null ? Long.MAX_VALUE : maxMacs);
+    assertThat(found.kept() > 0.8).isEqualTo(keeps.equals("blended"));
+    assertThat(found.unlimited().orElseThrow()).isGreaterThan(0.88);
+    assertThat(found.report()).anyMatch(line -> line.contains("Without it, a blend would score"));
   }
 
   @Test
