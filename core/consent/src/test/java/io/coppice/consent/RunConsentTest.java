@@ -91,7 +91,6 @@ class RunConsentTest {
         "rounds=1000",
         "pruning.width=128",
         "pruning.policy=prunefl",
-        "pruning.policy=units",
         "encoding.bits=0"
       })
   void onlyTheDefaultsNeedNoQuestion(String text) {

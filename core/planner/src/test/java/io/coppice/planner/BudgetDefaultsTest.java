@@ -209,6 +209,16 @@ class BudgetDefaultsTest {
   }
 
   @Test
+  void ownersAreAskedAboutAShareThatThePlannerWouldNotChoose() {
+    RunDefinition run = define("rounds=50");
+    assertThat(Recipe.deviations(run)).isEmpty();
+
+    run.definition().getPruning().setTargetCost(0.9);
+
+    assertThat(Recipe.deviations(run)).containsOnlyKeys("pruning.share");
+  }
+
+  @Test
   void aCutWastesLittleOfTheBudget() throws IOException {
     RunDefinition run = define("model.network=lenet5 max-size=50kB");
 

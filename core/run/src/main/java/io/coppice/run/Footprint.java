@@ -9,6 +9,9 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Blend;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Collections;
 
 /**
@@ -53,14 +56,20 @@ public record Footprint(long bytes, long macs) {
 
   /** What a model needs as it is exported. */
   public static Footprint of(TrainedModel model) {
-    TrainedModel compact = CompactModel.of(model);
-    long own =
-        model.blend().flatMap(Blend::network).isEmpty()
-            ? 0
-            : Blend.architecture(model.architecture()).stack().multiplications();
-    return new Footprint(
-        OnnxFile.size(compact, CoppiceVersion.read()),
-        compact.architecture().stack().multiplications() + own);
+    return new Footprint(OnnxFile.size(CompactModel.of(model), CoppiceVersion.read()), macs(model));
+  }
+
+  /** What an exported file needs. */
+  public static Footprint of(Path file) throws IOException {
+    return new Footprint(Files.size(file), macs(OnnxFile.read(file)));
+  }
+
+  /** The multiplications per answer. The trees of a blend only compare and add. */
+  public static long macs(TrainedModel model) {
+    long common = CompactModel.of(model).architecture().stack().multiplications();
+    return model.blend().flatMap(Blend::network).isEmpty()
+        ? common
+        : common + Blend.architecture(model.architecture()).stack().multiplications();
   }
 
   /** An upper bound for the units that a mask leaves of a network. */

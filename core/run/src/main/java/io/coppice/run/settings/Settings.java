@@ -107,7 +107,7 @@ public final class Settings {
               "max-size",
               SettingType.amount("a size such as 50kB or 1.5MB", "B").orNone(),
               "none",
-              "Largest ONNX file that the device holds"));
+              "Largest ONNX file that the device holds, such as 50kB"));
 
   public static final Setting<Long> MAX_MACS =
       add(
@@ -115,7 +115,7 @@ public final class Settings {
               "max-macs",
               SettingType.amount("a number such as 200k or 4M", "").orNone(),
               "none",
-              "Most multiplications per answer"));
+              "Most multiplications per answer, such as 4M"));
 
   static {
     DECLARED.addAll(DataSettings.ALL);

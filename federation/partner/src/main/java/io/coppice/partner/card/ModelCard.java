@@ -193,7 +193,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     if (!json.has("secondsPerAnswer")) {
       json.put("secondsPerAnswer", secondsPerAnswer());
       long values = CompactModel.of(model).architecture().stack().peakValues();
-      json.put("multiplications", Footprint.of(model).macs()).put("ramBytes", Float.BYTES * values);
+      json.put("multiplications", Footprint.macs(model)).put("ramBytes", Float.BYTES * values);
     }
   }
 

@@ -15,6 +15,7 @@ import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.DeviceBudget;
+import io.coppice.run.Footprint;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -79,7 +80,8 @@ record ModelChoice(
     boolean isOutgrown =
         objection.isEmpty()
             && budget.isSet()
-            && best.filter(name -> !budget.holds(OnnxFile.read(store.file(name)))).isPresent();
+            && best.isPresent()
+            && !budget.holds(Footprint.of(store.file(best.get())));
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =
           old.filter(card -> isWorseBranch(common, card))
