@@ -746,12 +746,10 @@ public final class Settings {
       // Small steps suit noise, and the more so the wider the layers are.
       return run.getArchitecture().getNetwork().equals("tabular") ? 0.02 : 0.007;
     }
+    double ofTiny = run.getArchitecture().getInputShape().getFirst() == 1 ? 0.02 : 0.015;
     // At 2, the model would swing forever around an optimum that agents reach within a round.
     return switch (run.getTraining().getServerOptimiser()) {
-      case ADAM ->
-          !isTiny(run)
-              ? 0.03
-              : run.getArchitecture().getInputShape().getFirst() == 1 ? 0.02 : 0.015;
+      case ADAM -> isTiny(run) ? ofTiny : 0.03;
       case PLAIN -> DataSettings.haveRamps(run) ? 1.5 : 1;
     };
   }
