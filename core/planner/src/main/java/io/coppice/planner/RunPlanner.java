@@ -34,6 +34,7 @@ public final class RunPlanner {
           TableDefaults::choose,
           TrainingDefaults::choose,
           TrainingDefaults::chooseTiny,
+          TrainingDefaults::chooseForConv2,
           BudgetDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,

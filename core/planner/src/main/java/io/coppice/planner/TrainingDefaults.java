@@ -8,7 +8,9 @@ import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
+import static io.coppice.run.settings.Settings.LEARNING_RATE;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
+import static io.coppice.run.settings.Settings.LOSS;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.POLICY;
@@ -27,6 +29,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;
@@ -175,6 +178,20 @@ public final class TrainingDefaults {
             && !draft.hasDifferentialPrivacy();
     if (DeviceBudget.of(run).isSet() || (suits && !showsPruning)) {
       draft.choose(NETWORK, Architecture.TINY, "it learns small images with few weights");
+    }
+  }
+
+  /**
+   * With the usual loss and steps, conv2 diverges. These are its authors' loss, and smaller steps.
+   */
+  static void chooseForConv2(RunDraft draft) {
+    if (draft.is(NETWORK, "conv2")
+        && !draft.continues()
+        && !draft.hasDifferentialPrivacy()
+        && draft.data().target().isEmpty()) {
+      String why = "conv2 diverges with the usual steps";
+      draft.choose(LOSS, Loss.BCE_WITH_LOGITS, why);
+      draft.choose(LEARNING_RATE, 0.05, why);
     }
   }
 

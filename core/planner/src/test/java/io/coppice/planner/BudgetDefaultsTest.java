@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
 import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
@@ -224,6 +225,14 @@ class BudgetDefaultsTest {
 
     assertThat(exported(run, lastMask(run, Mask.full(run.layout()))).bytes())
         .isBetween(45_000L, 50_000L);
+  }
+
+  @Test
+  void conv2NeedsNoOtherOptionToLearn() {
+    RunDefinition run = define("model.network=conv2 model.input=[1,8,8] max-size=200kB");
+
+    assertThat(run.loss()).isEqualTo(Loss.BCE_WITH_LOGITS);
+    assertThat(run.learningRate(0)).isEqualTo(0.05);
   }
 
   @Test
