@@ -153,12 +153,20 @@ public final class Network implements AutoCloseable {
    * @throws java.util.NoSuchElementException if there is no such layer
    */
   public float[] input(String layer) {
-    FeatureMaps maps =
+    return input(
         leaves.stream()
             .filter(leaf -> leaf instanceof WeightedLayer own && own.name().equals(layer))
             .findFirst()
-            .orElseThrow()
-            .in();
+            .orElseThrow());
+  }
+
+  /** Like {@link #input(String)}, for the last average pooling. */
+  public float[] beforePooling() {
+    return input(leaves.stream().filter(AveragePoolLayer.class::isInstance).toList().getLast());
+  }
+
+  private float[] input(Layer layer) {
+    FeatureMaps maps = layer.in();
     float[] values = new float[batch * maps.shape().size()];
     maps.exportSamples(values);
     return values;

@@ -9,6 +9,7 @@ import static io.coppice.run.settings.Settings.WIDTH;
 import io.coppice.common.user.UserError;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.pruning.CompactStack;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
@@ -47,7 +48,14 @@ final class BudgetDefaults {
       }
       if (draft.usesValidation()) {
         chooseWidths(draft, NetworkLimits.of(run), network.stack());
-      } else if (!draft.solves()) {
+      } else if (draft.solves()) {
+        boolean fits = NetworkLimits.of(run).hold(start(draft, network));
+        boolean cuts = !fits && !new CuttableChannels(network.stack()).readers().isEmpty();
+        draft.choose(
+            POLICY,
+            cuts ? Surgeon.NAME : RunDefinition.NO_PRUNING,
+            fits ? "the network fits the budget" : "the network exceeds the budget");
+      } else {
         PruningDefaults.take(draft, PruningDefaults.withinBudget(run, start(draft, network)));
       }
     } catch (IllegalArgumentException _) {
@@ -102,7 +110,7 @@ final class BudgetDefaults {
         awaitsStatistics(draft)
             && draft.facts().simulation().isPresent()
             && !draft.hasDifferentialPrivacy();
-    if (!budget.isSet() || policy.equals(Surgeon.NAME) || isEarly) {
+    if (!budget.isSet() || isEarly) {
       return;
     }
     if (!ImportedNetwork.hasLayers(run)) {
@@ -115,6 +123,8 @@ final class BudgetDefaults {
     LayerStack least;
     if (draft.usesValidation()) {
       least = ofWidth(network.stack(), run.getPruning().getMaxWidth());
+    } else if (policy.equals(Surgeon.NAME)) {
+      least = new CuttableChannels(network.stack()).smallest();
     } else if (policy.equals(RunDefinition.NO_PRUNING)) {
       least = start(draft, network);
     } else {
@@ -130,7 +140,7 @@ final class BudgetDefaults {
   }
 
   private static String remedy(RunDraft draft, String policy, boolean shrinks) {
-    if (!shrinks && !draft.solves() && draft.given().has(POLICY)) {
+    if (!shrinks && !policy.equals(Surgeon.NAME) && draft.given().has(POLICY)) {
       return " Policy %s does not shrink a file, so leave --pruning out.".formatted(policy);
     }
     if (draft.continues()) {

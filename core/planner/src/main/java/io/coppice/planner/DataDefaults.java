@@ -300,7 +300,7 @@ public final class DataDefaults {
   /** With larger images, LeNet-5's first linear layer grows until it learns them by heart. */
   private static Optional<Shape> defaultInput(Dataset data, Overrides given) {
     if (takesMobileNet(data, given)) {
-      return Optional.of(MobileNet.DEFAULT_INPUT);
+      return Optional.of(PhotoStart.of(given).input());
     }
     int side = Math.min(data.height(), data.width());
     return data.areResizable() && side >= PHOTO && given.get(NETWORK).equals(Optional.of("lenet5"))

@@ -18,7 +18,6 @@ import io.coppice.run.Setting;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.Surgeon;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
@@ -84,10 +83,12 @@ record DefinitionBuilder(RunDraft draft) {
 
   /** Says that a policy does not use a setting, and names one that does. */
   String unused(Setting<?> setting, String policy) {
+    if (draft.solves()) {
+      return "A pretrained network is cut to --max-size and --max-macs; leave %s out."
+          .formatted(setting);
+    }
     String other = PruneFl.NAME;
-    if (setting.equals(Settings.DENSITY) && draft.solves()) {
-      other = Surgeon.NAME;
-    } else if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
+    if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
       other = "iterative"; // PruneFL needs uploads, which noise does not cover
     }
     return "pruning.policy %s does not use %s; leave it out, or use --pruning %s."

@@ -16,7 +16,7 @@ import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
-import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.relay.CachedFile;
@@ -93,12 +93,11 @@ final class Pretrained {
     return NetworkFile.backbone(draft.given()).filter(Backbone::hasAddedHead).isPresent();
   }
 
-  /** Whether the user's network has no channels to cut, or has lost them in an earlier run. */
+  /** Whether the user's network has no channels to spare, or has lost them in an earlier run. */
   static boolean staysWhole(RunDraft draft) {
     return isSolved(draft)
         || NetworkFile.layers(draft.given())
-            .map(ChannelSurgeon::layers)
-            .filter(List::isEmpty)
+            .filter(stack -> !new CuttableChannels(stack).hasWideLayers())
             .isPresent();
   }
 
@@ -144,11 +143,12 @@ final class Pretrained {
   }
 
   private static Backbone mobileNet(RunDraft draft) {
-    Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.DEFAULT_INPUT);
+    PhotoStart start = PhotoStart.of(draft.given());
+    MobileNet network = start.network();
     if (draft.facts().purpose() == Purpose.CHECK) {
-      return MobileNet.withoutWeights(input);
+      return network.withoutWeights(start.input());
     }
-    CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
+    CachedFile makers = new CachedFile(network.address(), network.sha256(), System.getenv());
     Optional<Path> copy = draft.given().get(FILE);
     byte[] bytes =
         copy.isEmpty()
@@ -159,15 +159,15 @@ final class Pretrained {
                     () ->
                         UserError.badInput(
                             "%s is missing, or not a copy of %s; other networks must be ONNX files.",
-                            copy.get(), MobileNet.ADDRESS));
-    return MobileNet.of(bytes, input);
+                            copy.get(), network.address()));
+    return network.of(bytes, start.input());
   }
 
   /** What a person should know about a new head. */
   static Optional<String> note(RunDraft draft) {
     String head = "a new head for %d classes.".formatted(classes(draft).size());
     if (isMobileNet(draft)) {
-      Shape input = DataDefaults.input(draft.given()).orElse(MobileNet.DEFAULT_INPUT);
+      Shape input = PhotoStart.of(draft.given()).input();
       return Optional.of(
           "The network is Google's MobileNet, pretrained on ImageNet, with %s It sees %s in %d x %d pixels; data.pictures changes that."
               .formatted(
@@ -210,11 +210,10 @@ final class Pretrained {
         .filter(_ -> draft.solves() && !isSolved(draft))
         .map(
             stack ->
-                "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions that alone read %d to %,d channels. All other channels stay whole."
+                "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions and a head that alone read up to %,d channels. All other channels stay whole."
                     .formatted(
-                        ChannelSurgeon.layers(stack).size(),
+                        new CuttableChannels(stack).readers().size(),
                         stack.layout().prunable().size(),
-                        ChannelSurgeon.NARROWEST,
-                        ChannelSurgeon.WIDEST));
+                        CuttableChannels.WIDEST));
   }
 }

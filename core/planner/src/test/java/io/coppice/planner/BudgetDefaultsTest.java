@@ -26,6 +26,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.util.List;
+import java.util.Arrays;
+import io.coppice.common.Numbers;
+import io.coppice.data.Dataset;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Shape;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.run.Values;
+import io.coppice.run.policy.Surgeon;
+
 import java.util.Random;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -42,6 +52,7 @@ class BudgetDefaultsTest {
 
   private static final KeyPair KEY = Signatures.newKeyPair();
   private static final String OWN = "model.file=../learning/src/test/resources/onnx/";
+  private static final String NEW_HEAD = " algorithm=solve model.classes=17";
   private static final String COLUMNS =
       " data.columns=[{\"name\":\"x\",\"kind\":\"number\"},{\"name\":\"y\",\"kind\":\"number\"}]";
   private static final String TABLE = "algorithm=fedavg-table data.classes=[a,b]" + COLUMNS;
@@ -53,7 +64,7 @@ class BudgetDefaultsTest {
 
   /** Settings are separated by spaces, and a budget may also be given as options. */
   private static RunDefinition define(String settings, Facts facts) {
-    Overrides given = new Overrides().set("rounds=20");
+    Overrides given = settings.contains("algorithm=solve") ? new Overrides() : new Overrides().set("rounds=20");
     Stream.of(settings.replaceAll("--(\\S+) ", "$1=").strip().split(" +")).forEach(given::set);
     return RunDefinition.of(Plans.define(given, facts.with(LocalPartners.of(3, _ -> KEY))), 0);
   }
@@ -78,6 +89,9 @@ class BudgetDefaultsTest {
       int widest = run.definition().getPruning().getMaxWidth();
       return UnitMasks.ofWidth(run.architecture().stack(), widest);
     }
+    if (run.algorithm().solvesHead()) {
+      return run.lastRound() == 0 ? first : surgery(run, first);
+    }
     Decider decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
     Mask mask = first;
     for (int round = 0; round <= run.lastRound(); round++) {
@@ -91,6 +105,23 @@ class BudgetDefaultsTest {
       }
     }
     return mask;
+  }
+
+  /** The mask after the sums of random images. */
+  private Mask surgery(RunDefinition run, Mask first) {
+    LayerStack stack = run.architecture().stack();
+    Shape input = stack.input();
+    float[][] pixels = new float[12][];
+    Arrays.setAll(pixels, _ -> Numbers.floats(input.size(), _ -> random.nextDouble()));
+    Dataset images =
+        Dataset.ofFloats(
+            new Dataset.Shape(input.channels(), input.height(), input.width(), 17),
+            pixels,
+            IntStream.range(0, pixels.length).map(i -> i % 3).toArray());
+    float[] before = InitialParameters.of(run.architecture(), 1);
+    double[] sums = new ChannelSurgeon(stack, () -> null).sums(images, before, first);
+    Values total = new Values.Sum(Arrays.stream(sums).mapToLong(x -> (long) (x * 0x1p20)).toArray());
+    return new Surgeon().initialMask(run, run.algorithm().server(run).apply(0, total, first, before));
   }
 
   /** Writes a model with the longest texts that its file can have. */
@@ -159,7 +190,13 @@ class BudgetDefaultsTest {
         OWN + "mobilenetv2_small.onnx",
         OWN + "nhwc_input.onnx",
         OWN + "resnet8.onnx",
-        OWN + "scikit_pipeline.onnx"
+        OWN + "scikit_pipeline.onnx",
+        OWN + "mobilenetv2_small.onnx" + NEW_HEAD,
+        OWN + "resnet8.onnx" + NEW_HEAD,
+        OWN + "keyword_dscnn.onnx" + NEW_HEAD,
+        OWN + "cnn_batchnorm_new.onnx" + NEW_HEAD,
+        OWN + "cnn_densely_connected.onnx" + NEW_HEAD,
+        OWN + "cnn_groupnorm_excitation.onnx" + NEW_HEAD
       })
   void aRunIsRefusedOrItsFileFits(String settings) throws IOException {
     RunDefinition roomy = define(settings + " max-size=1GB");

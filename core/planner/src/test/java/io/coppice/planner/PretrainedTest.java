@@ -2,6 +2,7 @@ package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -13,6 +14,7 @@ import io.coppice.data.source.Split;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
@@ -20,9 +22,11 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.relay.CachedFile;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
@@ -32,6 +36,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
@@ -63,7 +69,8 @@ class PretrainedTest {
 
   /** Tests download nothing, so they need the makers' file in the cache. */
   private static Overrides mobileNet(int classes) {
-    CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
+    CachedFile makers =
+        new CachedFile(MobileNet.LONG.address(), MobileNet.LONG.sha256(), System.getenv());
     assumeTrue(makers.readCopy(makers.path()).isPresent());
     return new Overrides().set("model.file=" + makers.path()).set("model.classes=" + classes);
   }
@@ -84,6 +91,55 @@ class PretrainedTest {
   void mobileNetIsTheDefaultForPhotos(int side, String setting, boolean isTaken)
       throws IOException {
     assertThat(hasNewHead(suited(new Overrides().set(setting), side, 2))).isEqualTo(isTaken);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "none, 1M, 128, 64, surgeon",
+    "140kB, 2M, 256, 64, surgeon",
+    "none, 2M, 256, 48, surgeon",
+    "520kB, 8M, 384, 64, surgeon",
+    "100kB, none, 256, 80, surgeon",
+    "1MB, 20M, 384, 80, none"
+  })
+  void aBudgetChoosesTheStart(String size, String macs, int features, int side, String policy)
+      throws IOException {
+    Overrides budget = new Overrides().set("max-size=" + size).set("max-macs=" + macs);
+
+    TrainingRun run = suited(budget, 100, 2).definition();
+
+    assertThat(RunDefinition.architecture(run).layout().prunable().getLast().shape())
+        .containsExactly(2, features);
+    assertThat(run.getArchitecture().getInputShape()).containsExactly(3, side, side);
+    assertThat(run.getPruning().getPolicy()).isEqualTo(policy);
+  }
+
+  @Test
+  void aRefusalNamesABudgetThatWorks() throws IOException {
+    Overrides tiny = new Overrides().set("max-size=1kB").set("max-macs=1k");
+    String refusal = catchThrowableOfType(UserError.class, () -> suited(tiny, 64, 2)).getMessage();
+    Matcher least = Pattern.compile("meet is --max-size (\\S+) --max-macs (\\w+)").matcher(refusal);
+    assertThat(least.find()).as(refusal).isTrue();
+
+    Overrides named =
+        new Overrides().set("max-size=" + least.group(1)).set("max-macs=" + least.group(2));
+    TrainingRun run = suited(named, 64, 2).definition();
+
+    LayerStack network = RunDefinition.architecture(run).stack();
+    assertThat(NetworkLimits.of(run).hold(new CuttableChannels(network).smallest())).isTrue();
+  }
+
+  @Test
+  void aSeriesCutsAgainOnlyForALowerBudget() throws IOException {
+    RunDefinition first =
+        RunDefinition.of(suited(new Overrides().set("max-size=1MB"), 64, 2).definition(), 0);
+
+    assertThat(Plans.define(new Overrides(), Plans.after(first)).getRounds()).isEqualTo(1);
+    TrainingRun lower = Plans.define(new Overrides().set("max-size=200kB"), Plans.after(first));
+    assertThat(lower.getPruning().getPolicy()).isEqualTo("surgeon");
+    assertThat(lower.getRounds()).isEqualTo(2);
+    assertThatThrownBy(() -> Plans.define(new Overrides().set("max-macs=1k"), Plans.after(first)))
+        .hasMessageContaining("fresh start");
   }
 
   @Test
@@ -138,7 +194,7 @@ class PretrainedTest {
   void aNewHeadIsSolvedAndNotTrained(String setting, String sentence) throws IOException {
     Plan plan = suited(new Overrides().set("model.file=" + RESNET), 64, 3);
     assertThat(plan.definition().getAlgorithm()).isEqualTo("solve");
-    assertThat(plan.diagnostics().toString()).contains("can cut the inputs of 0 of");
+    assertThat(plan.diagnostics().toString()).contains("can cut the inputs of 1 of");
 
     assertThatThrownBy(
             () -> suited(new Overrides().set("model.file=" + RESNET).set(setting), 64, 3))

@@ -4,7 +4,6 @@ import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.nn.LayerStack;
 
 /** Runs images through a network one by one, and shows what its layers read. Not thread-safe. */
@@ -40,8 +39,13 @@ final class ForwardPass implements AutoCloseable {
   }
 
   /** What a layer has read, as {@code [channel, row, column]}. */
-  float[] input(ParameterTensor weight) {
-    return network.input(weight.layer());
+  float[] input(String layer) {
+    return network.input(layer);
+  }
+
+  /** What the last average pooling has read. */
+  float[] beforePooling() {
+    return network.beforePooling();
   }
 
   @Override

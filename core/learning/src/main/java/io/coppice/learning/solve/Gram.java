@@ -125,6 +125,16 @@ final class Gram {
     }
   }
 
+  static double[][] product(double[][] left, double[][] right) {
+    double[][] product = new double[left.length][right[0].length];
+    for (int i = 0; i < left.length; i++) {
+      for (int k = 0; k < right.length; k++) {
+        addScaled(product[i], left[i][k], right[k]);
+      }
+    }
+    return product;
+  }
+
   static double[] times(double[][] matrix, double[] vector) {
     return Arrays.stream(matrix).mapToDouble(row -> dot(row, vector)).toArray();
   }

@@ -56,16 +56,12 @@ public final class LinearDiscriminant implements Solver {
     this.stack = stack;
     this.weight = stack.layout().find(head.name(), Role.WEIGHT).orElseThrow();
     this.bias = stack.layout().find(head.name(), Role.BIAS).orElseThrow();
-    this.features = features(stack);
+    this.features = stack.parameterised().getLast().input().size();
     checkArgument(
         features <= MAX_FEATURES,
         "its last layer must have at most %,d inputs, not %,d",
         MAX_FEATURES,
         features);
-  }
-
-  private static int features(LayerStack stack) {
-    return stack.parameterised().getLast().input().size();
   }
 
   /** The weight of the head. */
@@ -93,30 +89,67 @@ public final class LinearDiscriminant implements Solver {
     double[] sums = new double[length()];
     Gram gram = new Gram(features);
     CompactStack compact = CompactStack.of(stack, mask);
+    int[] kept = keptFeatures(compact);
     try (ForwardPass pass =
-        features(compact.stack()) == features
-            ? new ForwardPass(compact.stack(), compact.parameters(parameters), compact.mask())
-            : new ForwardPass(stack, parameters, mask)) {
+        new ForwardPass(compact.stack(), compact.parameters(parameters), compact.mask())) {
       for (int image = 0; image < images.size(); image++) {
         int at = start(images.label(image));
         sums[at]++;
         pass.run(images, image);
-        add(pass.input(weight), gram, sums, at + 1);
+        add(pass.input(weight.layer()), kept, gram, sums, at + 1);
         pass.runMirrored();
-        add(pass.input(weight), gram, sums, at + 1 + features);
+        add(pass.input(weight.layer()), kept, gram, sums, at + 1 + features);
       }
     }
     gram.write(DoubleBuffer.wrap(sums));
     return sums;
   }
 
-  private static void add(float[] found, Gram gram, double[] sums, int at) {
-    double[] vector = new double[found.length];
+  /** Which feature each one of the smaller network is. The sums of the others stay 0. */
+  private int[] keptFeatures(CompactStack compact) {
+    float[] numbers = new float[stack.layout().size()];
+    IntStream.range(0, features).forEach(i -> numbers[weight.offset() + i] = i);
+    float[] left = compact.parameters(numbers);
+    LinearDiscriminant smaller = new LinearDiscriminant(compact.stack());
+    return IntStream.range(0, smaller.features)
+        .map(i -> (int) left[smaller.weight.offset() + i])
+        .toArray();
+  }
+
+  private void add(float[] found, int[] kept, Gram gram, double[] sums, int at) {
+    double[] vector = new double[features];
     for (int i = 0; i < found.length; i++) {
-      vector[i] = found[i];
-      sums[at + i] += found[i];
+      vector[kept[i]] = found[i];
+      sums[at + kept[i]] += found[i];
     }
     gram.add(vector, 1);
+  }
+
+  /** The images of each class. */
+  double[] counts(double[] sums) {
+    return IntStream.range(0, bias.size()).mapToDouble(c -> sums[start(c)]).toArray();
+  }
+
+  /**
+   * The Gram matrix of the features with a 1 appended. An image and its mirror image count half.
+   */
+  double[][] gram(double[] sums) {
+    double[][] matrix = new double[features + 1][features + 1];
+    double[][] products = Gram.read(DoubleBuffer.wrap(sums), features);
+    for (int c = 0; c < bias.size(); c++) {
+      int at = start(c);
+      matrix[features][features] += sums[at];
+      for (int i = 0; i < features; i++) {
+        matrix[features][i] += (sums[at + 1 + i] + sums[at + 1 + features + i]) / 2;
+      }
+    }
+    for (int i = 0; i < features; i++) {
+      for (int j = 0; j < features; j++) {
+        matrix[i][j] = products[i][j] / 2;
+      }
+      matrix[i][features] = matrix[features][i];
+    }
+    return matrix;
   }
 
   /** The mean features of a class, and those of its mirror images. */
@@ -127,13 +160,14 @@ public final class LinearDiscriminant implements Solver {
      * Between both, but nearer to the plain one the more they differ beyond chance (James-Stein).
      *
      * @param precision the inverse of the covariance
+     * @param dimensions how many features it covers
      */
-    double[] estimate(double[][] precision) {
+    double[] estimate(double[][] precision, int dimensions) {
       double[] half = new double[plain.length];
       Arrays.setAll(half, i -> (mirrored[i] - plain[i]) / 2);
       double distance = count * Gram.dot(half, Gram.times(precision, half));
       double[] mean = plain.clone();
-      Gram.addScaled(mean, plain.length / Math.max(plain.length, distance), half);
+      Gram.addScaled(mean, dimensions / Math.max(dimensions, distance), half);
       return mean;
     }
   }
@@ -178,12 +212,13 @@ public final class LinearDiscriminant implements Solver {
   public float[] solve(double[] sums, float[] before, Mask mask) {
     List<Means> classes = classes(sums);
     double images = classes.stream().mapToDouble(Means::count).reduce(0, Double::sum);
+    int[] read = read(mask);
     double[][] precision =
-        Gram.inverse(covariance(sums, classes, images), read(mask), features / (2 * images));
+        Gram.inverse(covariance(sums, classes, images), read, read.length / (2 * images));
     List<double[]> rows = new ArrayList<>();
     double[] common = new double[features + 1];
     for (Means one : classes) {
-      double[] mean = one.estimate(precision);
+      double[] mean = one.estimate(precision, read.length);
       double[] row = Arrays.copyOf(Gram.times(precision, mean), features + 1);
       row[features] = StrictMath.log(one.count() / images) - Gram.dot(mean, row) / 2;
       Gram.addScaled(common, one.count() / images, row);

@@ -128,7 +128,7 @@ public record NoveltyDetector(
     try (ForwardPass pass = new ForwardPass(compact.stack(), left, compact.mask())) {
       for (int i = 0; i < distances.length; i++) {
         pass.run(photos, (int) ((long) i * photos.size() / distances.length));
-        distances[i] = distance(pass.input(weight), used);
+        distances[i] = distance(pass.input(weight.layer()), used);
       }
     }
     Arrays.sort(distances);

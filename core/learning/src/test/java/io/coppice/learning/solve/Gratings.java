@@ -26,7 +26,7 @@ public final class Gratings {
 
   private Gratings() {}
 
-  /** Only the layers {@code mix} and {@code features} can be cut. */
+  /** The inputs of {@code mix}, {@code features} and {@code head} can be cut. */
   public static Architecture network(int classes) {
     Initialisation random = new KaimingNormal(Initialisation.Fan.IN);
     LayerSpec relu = new LayerSpec.Relu();

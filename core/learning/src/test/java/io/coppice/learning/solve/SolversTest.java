@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
 import io.coppice.engine.model.Mask;
+import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Initialisation;
@@ -14,6 +16,7 @@ import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
+import io.coppice.learning.solve.CuttableChannels.Cost;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.pruning.CompactStack;
 import io.coppice.pruning.UnitMasks;
@@ -32,11 +35,16 @@ class SolversTest {
   private static final Architecture NETWORK = Gratings.network(4);
   private static final float[] RANDOM = InitialParameters.of(NETWORK, 1);
   private static final Mask FULL = Mask.full(NETWORK.layout());
+  private static final CuttableChannels CHANNELS = new CuttableChannels(NETWORK.stack());
   private static final Dataset TRAIN = Gratings.images(240, 4, 1);
   private static final Dataset TEST = Gratings.images(200, 4, 2);
 
   private final LinearDiscriminant head = new LinearDiscriminant(NETWORK.stack());
-  private final ChannelSurgeon surgeon = new ChannelSurgeon(NETWORK.stack(), 0.6);
+  private final ChannelSurgeon surgeon = surgeon(CHANNELS.defaultLimit());
+
+  private static ChannelSurgeon surgeon(Cost limit) {
+    return new ChannelSurgeon(NETWORK.stack(), () -> limit);
+  }
 
   private static double accuracy(float[] model, Mask mask) {
     try (Evaluator evaluator = new Evaluator(NETWORK, Loss.SOFTMAX_CROSS_ENTROPY)) {
@@ -52,6 +60,10 @@ class SolversTest {
   private static Mask mask(float[] model) {
     UnitMasks masks = new UnitMasks(Units.of(NETWORK.stack()), NETWORK.layout());
     return masks.mask(masks.active(Mask.ofNonZero(NETWORK.layout(), model)));
+  }
+
+  private static Cost cost(float[] model) {
+    return Cost.of(CompactStack.of(NETWORK.stack(), mask(model)).stack());
   }
 
   @Test
@@ -121,32 +133,95 @@ class SolversTest {
   }
 
   @Test
-  void repairKeepsTheFeaturesThatPlainCuttingLoses() {
-    float[] repaired = surgeon.solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
-    Mask mask = mask(repaired);
+  void defaultLimitIsAQuarterLessInWideLayers() {
+    int first = 48 * 9;
+    int mix = 48 * 48;
+    int spread = 48 * 9;
+    int features = 160 * 48;
+    int last = 4 * 160;
 
-    assertThat(CompactStack.of(NETWORK.stack(), mask).stack().layout().toString())
-        .contains("mix.weight[48, 48, 1, 1]", "features.weight[160, 48, 1, 1]");
-    assertThat(error(repaired, mask)).isLessThan(error(RANDOM, mask) / 20);
+    assertThat(CHANNELS.defaultLimit())
+        .isEqualTo(
+            new Cost(
+                first + mix + spread + features + last + 3 * 48 + 160 + 4,
+                100 * (first + mix) + 25 * (spread + features) + last));
   }
 
-  /** The squared change of the features, over all test images. */
-  private double error(float[] model, Mask mask) {
-    double sum = 0;
-    try (ForwardPass whole = new ForwardPass(NETWORK.stack(), RANDOM, FULL);
-        ForwardPass cut = new ForwardPass(NETWORK.stack(), model, mask)) {
+  @Test
+  void repairKeepsTheAnswersThatPlainCuttingLoses() {
+    float[] repaired =
+        surgeon(new Cost(3000, 100_000)).solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
+    Mask mask = mask(repaired);
+
+    assertThat(accuracy(repaired, mask)).isGreaterThan(0.95);
+    assertThat(accuracy(head.solve(TRAIN, RANDOM), mask)).isLessThan(0.7);
+    assertThat(accuracy(head.solve(head.sums(TRAIN, repaired, mask), repaired, mask), mask))
+        .isGreaterThan(0.97);
+  }
+
+  @Test
+  void cutMeetsEveryLimitThatCanBeMet() {
+    double[] sums = surgeon.sums(TRAIN, RANDOM, FULL);
+    Cost whole = Cost.of(NETWORK.stack());
+    Cost least = Cost.of(CHANNELS.smallest());
+    Random random = new Random(1);
+    for (int trial = 0; trial < 10; trial++) {
+      Cost limit =
+          new Cost(
+              random.nextLong(least.parameters(), whole.parameters()),
+              random.nextLong(least.multiplications(), whole.multiplications()));
+
+      Cost left = cost(surgeon(limit).solve(sums, RANDOM, FULL));
+
+      assertThat(left.exceeds(limit)).as("%s within %s", left, limit).isFalse();
+    }
+    assertThat(cost(surgeon(new Cost(0, 0)).solve(sums, RANDOM, FULL))).isEqualTo(least);
+  }
+
+  /** These channels are large and cannot be estimated, but the next layer nearly ignores them. */
+  @Test
+  void channelsThatTheTaskDoesNotNeedGoFirst() {
+    float[] model = RANDOM.clone();
+    ParameterTensor mix = NETWORK.layout().find("mix", Role.WEIGHT).orElseThrow();
+    ParameterTensor features = NETWORK.layout().find("features", Role.WEIGHT).orElseThrow();
+    for (int i = 0; i < mix.size(); i++) { // only the first 8 outputs read the first 8 inputs
+      model[mix.offset() + i] *= i % 64 >= 8 ? 1 : i / 64 < 8 ? 10 : 1e-6f;
+    }
+    for (int i = 0; i < features.size(); i++) {
+      model[features.offset() + i] *= i % 64 < 8 ? 1e-6f : 1;
+    }
+    Cost limit = new Cost(Long.MAX_VALUE, Cost.of(NETWORK.stack()).multiplications() - 120_000);
+
+    float[] cut = surgeon(limit).solve(surgeon.sums(TRAIN, model, FULL), model, FULL);
+
+    assertThat(Arrays.copyOfRange(cut, mix.end() - 64, mix.end() - 56)).containsOnly(0f);
+  }
+
+  @Test
+  void noveltyDetectorIgnoresCutFeatures() {
+    Dataset known = where(label -> label < 2);
+    float[] cut =
+        surgeon(new Cost(6000, 300_000)).solve(surgeon.sums(known, RANDOM, FULL), RANDOM, FULL);
+    Mask mask = mask(cut);
+    double[] sums = head.sums(known, cut, mask);
+    float[] model = mask.appliedTo(head.solve(sums, cut, mask));
+    NoveltyDetector detector =
+        head.known(sums, model).limitedBy(known, false, NETWORK.stack(), model, mask);
+
+    CompactStack compact = CompactStack.of(NETWORK.stack(), mask);
+    float[] exported = compact.parameters(model);
+    int[] used = NoveltyDetector.usedFeatures(compact.stack(), exported);
+    assertThat(used).hasSizeLessThan(160);
+    assertThat(detector.belongsTo(compact.stack(), exported)).isTrue();
+    int[] accepted = new int[4];
+    try (ForwardPass pass = new ForwardPass(compact.stack(), exported, compact.mask())) {
       for (int image = 0; image < TEST.size(); image++) {
-        whole.run(TEST, image);
-        cut.run(TEST, image);
-        float[] wanted = whole.input(head.weight());
-        float[] found = cut.input(head.weight());
-        sum +=
-            IntStream.range(0, wanted.length)
-                .mapToDouble(i -> Math.pow(wanted[i] - found[i], 2))
-                .sum();
+        pass.run(TEST, image);
+        accepted[TEST.label(image)] += detector.isKnown(pass.input("head"), used) ? 1 : 0;
       }
     }
-    return sum;
+    assertThat(accepted[0] + accepted[1]).as("of 100 known images").isGreaterThan(85);
+    assertThat(accepted[3]).as("of 50 upright stripes").isLessThan(5);
   }
 
   @Test
@@ -154,7 +229,7 @@ class SolversTest {
     float[] once = surgeon.solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
     double[] sums = surgeon.sums(TRAIN, once, mask(once));
 
-    Mask smaller = mask(new ChannelSurgeon(NETWORK.stack(), 0.25).solve(sums, once, mask(once)));
+    Mask smaller = mask(surgeon(new Cost(3000, 100_000)).solve(sums, once, mask(once)));
 
     assertThat(mask(surgeon.solve(sums, once, mask(once)))).isEqualTo(mask(once));
     assertThat(smaller.kept()).isLessThan(mask(once).kept());
@@ -172,7 +247,7 @@ class SolversTest {
         new LayerStack(
             new Shape(64, 4, 4), List.of(pointwise.apply("first"), block, pointwise.apply("last")));
 
-    assertThat(ChannelSurgeon.layers(stack))
+    assertThat(new CuttableChannels(stack).readers())
         .extracting(Units.Layer::name)
         .containsExactly("project");
   }
@@ -190,17 +265,19 @@ class SolversTest {
   @Test
   void resultsNeverChange() {
     Random random = new Random(1);
-    DoubleBuffer ofLayers = DoubleBuffer.allocate(surgeon.length());
-    gram(random, 65).write(ofLayers);
-    gram(random, 65).write(ofLayers);
+    List<Gram> grams = List.of(gram(random, 65), gram(random, 65));
     double[] ofHead = random.doubles(head.length(), 1, 2).toArray();
     gram(random, 160).write(DoubleBuffer.wrap(ofHead));
+    DoubleBuffer ofLayers = DoubleBuffer.allocate(surgeon.length());
+    ofLayers.put(ofHead).put(random.doubles(64 + 64 + 160, 10, 100).toArray());
+    IntStream.range(0, 4).forEach(c -> ofLayers.put(Gram.length(160) + c * 321, 30 + c)); // images
+    grams.forEach(gram -> gram.write(ofLayers));
 
     assertThat(
             List.of(
                 surgeon.solve(ofLayers.array(), RANDOM, FULL), head.solve(ofHead, RANDOM, FULL)))
         .extracting(Arrays::hashCode)
-        .containsExactly(545037900, 1608322582);
+        .containsExactly(-981848416, 1608322582);
   }
 
   private static Gram gram(Random random, int size) {

@@ -27,31 +27,39 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class KnownNetworkTest {
 
   @TempDir private Path directory;
 
-  private static TrainingRun privateRun(Path model) {
+  private static TrainingRun privateRun(Path model, String macs) {
     KeyPair key = Signatures.newKeyPair();
     Overrides draft =
-        new Overrides().set("privacy=true").set("model.classes=3").set("model.file=" + model);
+        new Overrides()
+            .set("privacy=true")
+            .set("model.classes=3")
+            .set("model.file=" + model)
+            .set("max-macs=" + macs);
     return LocalPartners.join(draft, _ -> key).complete().build();
   }
 
   /** The right graph and head, with zeros for the makers' weights. */
   private TrainingRun lookalike(Consumer<GraphProto.Builder> change) throws IOException {
-    OnnxNetwork network = MobileNet.withoutWeights(MobileNet.DEFAULT_INPUT).withHead(3);
+    OnnxNetwork network = MobileNet.LONG.withoutWeights(MobileNet.DEFAULT_INPUT).withHead(3);
     ModelProto.Builder file = network.withParameters(network.parameters()).toBuilder();
     change.accept(file.getGraphBuilder());
-    return privateRun(Files.write(directory.resolve("mobilenet.onnx"), file.build().toByteArray()));
+    return privateRun(
+        Files.write(directory.resolve("mobilenet.onnx"), file.build().toByteArray()), "none");
   }
 
-  @Test
-  void theMakersWeightsNeedNoTrust() {
-    CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
+  @ParameterizedTest
+  @CsvSource({"LONG, none", "SHORT_025, 1M", "SHORT_050, 4M", "SHORT_075, 8M"})
+  void theMakersWeightsNeedNoTrust(MobileNet network, String macs) {
+    CachedFile makers = new CachedFile(network.address(), network.sha256(), System.getenv());
     assumeTrue(makers.readCopy(makers.path()).isPresent(), "Tests download nothing.");
-    TrainingRun run = privateRun(makers.path());
+    TrainingRun run = privateRun(makers.path(), macs);
 
     assertThat(KnownNetwork.isIn(run)).isTrue();
     assertThat(DefinitionValidator.refusal(run)).isEmpty();

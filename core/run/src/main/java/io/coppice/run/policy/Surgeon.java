@@ -6,12 +6,9 @@ import io.coppice.engine.model.Mask;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.Setting;
-import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
-import java.util.List;
 
 /**
  * Cuts whole channels of a pretrained network in one round. The algorithm {@code solve} chooses
@@ -32,16 +29,10 @@ public final class Surgeon implements MaskPolicy {
   }
 
   @Override
-  public List<Setting<?>> settings() {
-    return List.of(Settings.DENSITY);
-  }
-
-  @Override
   public void check(TrainingRun run) {
     checkArgument(
         "solve".equals(run.getAlgorithm()),
         "Policy surgeon needs a pretrained network and algorithm solve; units cuts channels during training.");
-    PolicyChecks.targetDensity(this, run);
   }
 
   @Override

@@ -13,6 +13,8 @@ import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Recognises the makers' MobileNet with Coppice's new head. The operator has chosen none of its
@@ -21,9 +23,13 @@ import java.util.Optional;
  */
 public final class KnownNetwork {
 
-  /** The digest of the digests of MobileNet's tensors before the head. */
-  private static final String MOBILENET =
-      "3a64a7e1f3f1523651763eeb7ac9933c64961335643b3f9c45859462f08e1287";
+  /** For each {@link MobileNet}, the digest of the digests of its tensors before the head. */
+  private static final Set<String> MOBILENETS =
+      Set.of(
+          "3a64a7e1f3f1523651763eeb7ac9933c64961335643b3f9c45859462f08e1287",
+          "cd0efc946413a32a12547f073df1ed6df1f29d197ff7f7f223cdb544519c36cc",
+          "5bf2f75616b386fb88591cb2d6aa2a87ca732d5628b24cdec37a6ac29c433d67",
+          "aacf282022cfc56c3c91e6621835311e1050ebe18ffb770e1c811bbc45642e89");
 
   /** A definition may claim any number, and the head is built to compare it. */
   private static final int MAX_CLASSES = 10_000;
@@ -34,7 +40,7 @@ public final class KnownNetwork {
 
   /** Whether a run has exactly that graph and these weights, and leaves pixels from 0 to 1. */
   public static boolean isIn(TrainingRun run) {
-    return backboneDigest(run).equals(Optional.of(MOBILENET));
+    return backboneDigest(run).filter(MOBILENETS::contains).isPresent();
   }
 
   /** Whether a run starts from weights that the operator cannot craft. */
@@ -53,7 +59,13 @@ public final class KnownNetwork {
         || !LogData.read(run).scaling().isNone()) {
       return Optional.empty();
     }
-    OnnxNetwork network = MobileNet.withoutWeights(input).withHead(classes);
+    return Stream.of(MobileNet.values())
+        .filter(kind -> kind.tensors() + HEAD_TENSORS == run.getModel().getTensors().size())
+        .flatMap(kind -> digest(run, kind.withoutWeights(input).withHead(classes)).stream())
+        .findFirst();
+  }
+
+  private static Optional<String> digest(TrainingRun run, OnnxNetwork network) {
     List<TensorDefinition> tensors =
         ImportedNetwork.toLog(network, network.parameters()).getTensors();
     List<ByteBuffer> digests =

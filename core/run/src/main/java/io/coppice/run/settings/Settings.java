@@ -517,11 +517,10 @@ public final class Settings {
           Setting.optional(
                   "pruning.density",
                   FRACTION,
-                  "none; 0.6 with surgeon",
+                  "none",
                   "Density that the policy aims for; with prunefl, max-density moves there by the"
                       + " last round")
-              .in("pruning.targetDensity")
-              .otherwise(run -> run.getPruning().getPolicy().equals("surgeon") ? 0.6 : null));
+              .in("pruning.targetDensity"));
 
   public static final Setting<Double> SHARE =
       add(

@@ -8,6 +8,8 @@ import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.learning.solve.CuttableChannels;
+import io.coppice.learning.solve.CuttableChannels.Cost;
 import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.solve.Solver;
@@ -16,6 +18,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
@@ -27,6 +30,7 @@ import io.coppice.run.UpdateShape;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
@@ -103,8 +107,20 @@ public final class Solve extends NetworkAlgorithm {
   private static Solver solver(RunDefinition run, int round) {
     LayerStack stack = run.architecture().stack();
     return round < run.lastRound()
-        ? new ChannelSurgeon(stack, run.definition().getPruning().getTargetDensity())
+        ? new ChannelSurgeon(stack, () -> limit(run))
         : new LinearDiscriminant(stack);
+  }
+
+  /** What the cut may leave. */
+  private static Cost limit(RunDefinition run) {
+    NetworkLimits limits = NetworkLimits.of(run.definition());
+    return DeviceBudget.of(run.definition()).isSet()
+        ? new Cost(limits.parameters(), limits.macs())
+        : channels(run).defaultLimit();
+  }
+
+  private static CuttableChannels channels(RunDefinition run) {
+    return new CuttableChannels(run.architecture().stack());
   }
 
   @Override
@@ -145,7 +161,7 @@ public final class Solve extends NetworkAlgorithm {
               && defined.architecture().height() > 1,
           "it must be a pretrained one for images, such as mobilenet");
       checkArgument(
-          !cuts(run) || !ChannelSurgeon.layers(defined.architecture().stack()).isEmpty(),
+          !cuts(run) || !channels(defined).readers().isEmpty(),
           "it has no channels to cut, so pruning.policy must be none");
       solver(defined, defined.lastRound());
     } catch (IllegalArgumentException e) {
@@ -162,7 +178,6 @@ public final class Solve extends NetworkAlgorithm {
     boolean isScheduled =
         cuts(run.definition())
             ? new Surgeon().schedule(run.definition()).equals(pruning.getDecisions())
-                && pruning.getTargetDensity() != null
             : run.prunesNothing() && run.decisions().count() == 0;
     return isScheduled && run.firstRound() == 0;
   }
@@ -267,7 +282,9 @@ public final class Solve extends NetworkAlgorithm {
               "head-unchanged",
               "The run has not changed the head: it ended early, had no new images, or got impossible sums."));
     }
-    if (model.maskVersion() > 0 && model.mask().density() == 1) {
+    if (model.maskVersion() > 0
+        && model.mask().density() == 1
+        && Cost.of(run.architecture().stack()).exceeds(limit(run))) {
       remarks.add(
           Diagnostic.warning(
               "nothing-pruned", "The run has cut nothing: the sums of round 0 were impossible."));

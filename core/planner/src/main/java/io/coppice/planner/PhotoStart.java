@@ -1,0 +1,65 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.MAX_MACS;
+import static io.coppice.run.settings.Settings.MAX_SIZE;
+
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.Shape;
+import io.coppice.learning.onnx.MobileNet;
+import io.coppice.run.DeviceBudget;
+import java.util.stream.IntStream;
+
+/**
+ * The MobileNet that photos start from, and its input. A budget gets a short network that is a
+ * little too large, because deep cuts lose more accuracy. docs/results.md has the figures.
+ */
+record PhotoStart(MobileNet network, Shape input) {
+
+  /** More pixels than the last of these gained nothing. */
+  private static final int[] SIDES = {48, 64, 80};
+
+  static PhotoStart of(Overrides given) {
+    DeviceBudget budget =
+        new DeviceBudget(
+            given.get(MAX_SIZE).orElse(DeviceBudget.UNLIMITED),
+            given.get(MAX_MACS).orElse(DeviceBudget.UNLIMITED));
+    MobileNet network = network(budget);
+    return new PhotoStart(
+        network, DataDefaults.input(given).orElseGet(() -> input(network, budget)));
+  }
+
+  private static MobileNet network(DeviceBudget budget) {
+    if (!budget.isSet()) {
+      return MobileNet.LONG;
+    }
+    if (budget.maxMacs() < 1_500_000 || budget.maxBytes() < 50_000) {
+      return MobileNet.SHORT_025;
+    }
+    return budget.maxMacs() < 5_000_000 || budget.maxBytes() < 200_000
+        ? MobileNet.SHORT_050
+        : MobileNet.SHORT_075;
+  }
+
+  /** The smallest square at which a cut to the size alone leaves too many multiplications. */
+  private static Shape input(MobileNet network, DeviceBudget budget) {
+    if (!budget.isSet()) {
+      return MobileNet.DEFAULT_INPUT;
+    }
+    return square(
+        IntStream.of(SIDES)
+            .filter(side -> multiplications(network, side, budget) > budget.maxMacs())
+            .findFirst()
+            .orElse(SIDES[SIDES.length - 1]));
+  }
+
+  private static Shape square(int side) {
+    return new Shape(3, side, side);
+  }
+
+  /** A cut to a share of the weights leaves about that share to the power 2/3, unless it is deep. */
+  private static double multiplications(MobileNet network, int side, DeviceBudget budget) {
+    LayerStack stack = network.withoutWeights(square(side)).withHead(2).stack();
+    double share = (double) budget.maxBytes() / Float.BYTES / stack.layout().size();
+    return stack.multiplications() * StrictMath.pow(Math.clamp(share, 0.45, 1), 2.0 / 3);
+  }
+}
