@@ -21,6 +21,7 @@ import io.coppice.run.settings.DisclosureLimits;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,6 +69,9 @@ public final class LocalDataSource implements PartnerData {
 
   /** The files' stamp when they were last read without a mistake. */
   private long stampInUse;
+
+  /** Why the machine failed the last reading, which is then retried; null if it did not. */
+  private String outage;
 
   /**
    * For an owner who answers questions: tells what it has read, and how runs may use it.
@@ -168,7 +172,8 @@ public final class LocalDataSource implements PartnerData {
     synchronized (reading) {
       long before = stampSeen;
       stampSeen = stamp();
-      return stampSeen != stampRead && stampSeen == before && readAgain(stampSeen);
+      boolean isDue = stampSeen != stampRead || outage != null;
+      return isDue && stampSeen == before && readAgain(stampSeen);
     }
   }
 
@@ -179,7 +184,11 @@ public final class LocalDataSource implements PartnerData {
   public boolean refreshFor(String runId) throws InterruptedException {
     synchronized (reading) {
       long now = stamp();
-      if (now != stampRead) {
+      if (now == stampInUse && isUnsaved()) {
+        readAgain(now); // stores the guesses, so that later exports cannot tip them
+        return false;
+      }
+      if (now != stampRead || outage != null) {
         Thread.sleep(REST);
         if (stamp() == now && readAgain(now)) {
           return true;
@@ -197,6 +206,8 @@ public final class LocalDataSource implements PartnerData {
 
   private boolean readAgain(long stamp) {
     stampRead = stamp;
+    String known = outage;
+    outage = null;
     try {
       AgentData data = reader.get();
       if (stamp() == stampRead) {
@@ -205,9 +216,23 @@ public final class LocalDataSource implements PartnerData {
         return true;
       }
     } catch (DataFormatException | UserError e) {
-      say.accept(Diagnostic.info("Your earlier data stay in use: " + e.getMessage()));
+      outage = isOutage(e) ? e.getMessage() : null;
+      if (!e.getMessage().equals(known)) {
+        say.accept(Diagnostic.info("Your earlier data stay in use: " + e.getMessage()));
+      }
     }
     return false;
+  }
+
+  /** Whether the same files may be readable later. Parsers throw subclasses of IOException. */
+  private static boolean isOutage(RuntimeException failure) {
+    return failure instanceof UserError
+        || failure.getCause() instanceof FileSystemException
+        || (failure.getCause() != null && failure.getCause().getClass() == IOException.class);
+  }
+
+  private boolean isUnsaved() {
+    return newest().notes().stream().anyMatch(note -> note.code().equals(SchemaStore.UNSAVED));
   }
 
   private synchronized void take(AgentData data) {

@@ -2,6 +2,7 @@ package io.coppice.consent;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.table.AgreedSchema;
@@ -11,6 +12,9 @@ import java.util.Optional;
 
 /** Reads a partner's data by its {@link AgreedSchema}, and keeps that in its directory. */
 public record SchemaStore(PartnerHome home) {
+
+  /** The code of the note on data whose guesses could not be stored. */
+  static final String UNSAVED = "schema-not-stored";
 
   /**
    * Reads the data of an owner whose options stand for its consent. The first reading fixes the
@@ -44,8 +48,7 @@ public record SchemaStore(PartnerHome home) {
       data = Datasets.openAs(path, found); // so that the columns know it
     }
     if (!found.equals(before)) {
-      home.subdirectory("");
-      home.writeJson(AgreedSchema.FILE, found.get());
+      data = data.noting(store(found.get()));
     }
     return added.isEmpty()
         ? data
@@ -56,6 +59,20 @@ public record SchemaStore(PartnerHome home) {
                         "These columns are new, so a run needs your consent to read them: %s. To allow that now, or if one identifies people, name it in data.yaml.",
                         Diagnostic.ITEMS)
                     .withItems(added)));
+  }
+
+  /**
+   * A full disk must not keep erased rows or hidden columns in use, so a failure is only a note.
+   */
+  private List<Diagnostic> store(AgreedSchema schema) {
+    try {
+      home.subdirectory("");
+      home.writeJson(AgreedSchema.FILE, schema);
+      return List.of();
+    } catch (UserError e) {
+      return List.of(
+          Diagnostic.warning(UNSAVED, "%s Your newest data are in use anyway.", e.getMessage()));
+    }
   }
 
   private Optional<AgreedSchema> stored() {

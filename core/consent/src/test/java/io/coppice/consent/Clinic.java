@@ -42,7 +42,7 @@ final class Clinic {
   RunFacts.Ancestry ancestry = RunFacts.Ancestry.AGREED;
   LocalDate today = LocalDate.of(2030, 1, 1);
 
-  private final Path table;
+  final Path table;
 
   /** The first run fixes the preprocessing, as the operator's file would. */
   private final Dataset known;

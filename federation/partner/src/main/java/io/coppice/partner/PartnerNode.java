@@ -732,12 +732,20 @@ public final class PartnerNode implements AutoCloseable {
     listener.accept(event);
     // Progress, and what each start tells, would push out the real news.
     if (event.isImportant() && detector != null) {
-      List<String> news = new ArrayList<>(home.lines(PartnerHome.NEWS));
-      news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + event.text());
-      home.write(
-          PartnerHome.NEWS,
-          "What happened last.",
-          news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
+      try {
+        addNews(event);
+      } catch (UserError e) { // a full disk must not stop the work that tells, such as an erasure
+        LoggerFactory.getLogger(PartnerNode.class).warn(e.getMessage());
+      }
     }
+  }
+
+  private void addNews(PartnerEvent event) {
+    List<String> news = new ArrayList<>(home.lines(PartnerHome.NEWS));
+    news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + event.text());
+    home.write(
+        PartnerHome.NEWS,
+        "What happened last.",
+        news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
   }
 }
