@@ -58,6 +58,9 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--share", paramLabel = "DIR")
   private Path shared;
 
+  @Option(names = "--withdraw")
+  private boolean withdraws;
+
   @Option(names = "--install-service")
   private boolean installsService;
 
@@ -86,6 +89,19 @@ final class JoinCommand extends Subcommand {
             invitation.partner(),
             Optional.ofNullable(directory).orElse(workingDirectory.resolve(invitation.partner())));
     BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
+    if (withdraws) {
+      home.withdraw();
+      out.printf(
+          """
+          The consent of %s is withdrawn: no run uses your data any more, even one that has begun.
+          Updates that you have sent stay in the models. A running partner still decrypts the sums of the others.
+          To agree again, run 'coppice join' in a terminal.
+          """,
+          home.partner());
+      if (!removesService) {
+        return;
+      }
+    }
     if (removesService) {
       service.remove();
       out.printf(

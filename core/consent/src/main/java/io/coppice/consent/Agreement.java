@@ -14,8 +14,8 @@ import java.util.Optional;
  * @param preprocessing empty if only the answer was recovered, until a run has it again
  * @param differences from the owner's schema, when the question came up
  * @param derivedFrom the id of the statistics whose consent this one has used up
- * @param recovered whether the answer is from a damaged file. What it has covered is unknown, so it
- *     spares no other question
+ * @param recovered whether the answer is from a damaged or edited file. What it has covered is
+ *     unknown, so no other preprocessing is agreed to without a question
  */
 record Agreement(
     Answer answer,
@@ -26,6 +26,9 @@ record Agreement(
 
   enum Answer {
     OPEN,
+    /** The owner's no to a question. It takes back no yes. */
+    DECLINED,
+    /** Written by hand over a yes, which had covered more than this preprocessing. */
     NO,
     YES,
     /** Covered by what {@code join} has shown. */
@@ -36,8 +39,12 @@ record Agreement(
      */
     ONLY_WITH_NOISE;
 
+    boolean isRefusal() {
+      return this == DECLINED || this == NO;
+    }
+
     boolean isAgreement() {
-      return this != OPEN && this != NO;
+      return this != OPEN && !isRefusal();
     }
 
     boolean allows(RunDefinition run) {
@@ -85,6 +92,15 @@ record Agreement(
   Agreement {
     Objects.requireNonNull(answer);
     differences = List.copyOf(differences);
+  }
+
+  boolean isWithdrawal() {
+    return answer == Answer.NO && !recovered;
+  }
+
+  /** The same refusal, after the owner has agreed to take part again. */
+  Agreement afterRenewal() {
+    return new Agreement(answer, preprocessing, differences, derivedFrom, true);
   }
 
   static Agreement recover(Answer answer) {

@@ -114,7 +114,12 @@ public final class ConsentPolicy {
    */
   public Object answers() {
     ConsentState now = state();
-    return List.of(now.terms(), now.sets(), now.preprocessing().answered(), now.runs().answered());
+    return List.of(
+        now.terms(),
+        now.sets(),
+        now.preprocessing().answered(),
+        now.runs().answered(),
+        now.isWithdrawn());
   }
 
   /**
@@ -247,6 +252,12 @@ public final class ConsentPolicy {
   public boolean hasAgreedTo(RunDefinition run) {
     ConsentState now = run.hasDifferentialPrivacy() ? state().with(store.budget()) : state();
     return ConsentRules.wasAgreed(run, now, home().flatMap(PartnerHome::data).isPresent());
+  }
+
+  /** Ends a {@linkplain PartnerHome#withdraw withdrawal}. All other answers count again. */
+  public void renew() {
+    change(state -> state.with(state.preprocessing().renewed()));
+    home().orElseThrow().endWithdrawal();
   }
 
   /** Stores an answer about partners, or a departure. */

@@ -60,10 +60,12 @@ public final class ConsentRules {
 
   private Optional<ConsentDecision> check(RunFacts facts) {
     return switch (facts) {
-      case RunFacts.Review _ -> coalition().or(this::answeredRun).or(this::answeredPreprocessing);
+      case RunFacts.Review _ ->
+          coalition().or(this::withdrawal).or(this::answeredRun).or(this::answeredPreprocessing);
       case RunFacts.Start start -> coalition().or(this::namedDefinition).or(() -> recipe(start));
       case RunFacts.Data data ->
           check(data.start())
+              .or(this::withdrawal)
               .or(() -> isAsked() ? askedUse(data) : fixedUse(data))
               .or(() -> timing(data))
               .or(() -> reserve(data));
@@ -71,7 +73,10 @@ public final class ConsentRules {
           enough(
               AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
       case RunFacts.Update(int round, var keepers) ->
-          unkept().or(() -> roundKeepers(round, keepers)).or(() -> spend(round, keepers));
+          withdrawal()
+              .or(this::unkept)
+              .or(() -> roundKeepers(round, keepers))
+              .or(() -> spend(round, keepers));
       case RunFacts.Resume(boolean hasSeenEnd) -> memory().or(() -> rollback(hasSeenEnd));
       case RunFacts.Sum(var partners) -> memory().or(() -> sum(partners));
     };
@@ -343,6 +348,15 @@ public final class ConsentRules {
   }
 
   // The use of the data
+
+  /** The keeper continues, because it reads no data, and the other partners may need it. */
+  private Optional<ConsentDecision> withdrawal() {
+    return refuseIf(
+        state.isWithdrawn(),
+        AbsenceReason.CONSENT,
+        "You stay out of run %s: you have withdrawn your consent.",
+        run.id());
+  }
 
   /** Notes all that is new about a run at once, so that one question can cover it. */
   private Optional<ConsentDecision> askedUse(RunFacts.Data data) {

@@ -9,6 +9,7 @@ import java.util.Set;
  * All that a partner has agreed to, seen and spent. Immutable.
  *
  * @param lostRuns ids of runs of which the partner has seen more than the log has now
+ * @param isWithdrawn whether the owner has taken back its consent, so that no run may read its data
  */
 public record ConsentState(
     Terms terms,
@@ -16,7 +17,8 @@ public record ConsentState(
     Set<String> lostRuns,
     PreprocessingConsent preprocessing,
     RunConsent runs,
-    Budget budget) {
+    Budget budget,
+    boolean isWithdrawn) {
 
   /** The state of a partner without a past. */
   static ConsentState of(Terms terms) {
@@ -26,23 +28,28 @@ public record ConsentState(
         Set.of(),
         new PreprocessingConsent(Map.of()),
         RunConsent.EMPTY,
-        Budget.UNUSED);
+        Budget.UNUSED,
+        false);
   }
 
   ConsentState with(PartnerSets changed) {
-    return new ConsentState(terms, changed, lostRuns, preprocessing, runs, budget);
+    return new ConsentState(terms, changed, lostRuns, preprocessing, runs, budget, isWithdrawn);
   }
 
   ConsentState with(PreprocessingConsent changed) {
-    return new ConsentState(terms, sets, lostRuns, changed, runs, budget);
+    return new ConsentState(terms, sets, lostRuns, changed, runs, budget, isWithdrawn);
   }
 
   ConsentState with(Budget changed) {
-    return new ConsentState(terms, sets, lostRuns, preprocessing, runs, changed);
+    return new ConsentState(terms, sets, lostRuns, preprocessing, runs, changed, isWithdrawn);
   }
 
   ConsentState with(RunConsent changed) {
-    return new ConsentState(terms, sets, lostRuns, preprocessing, changed, budget);
+    return new ConsentState(terms, sets, lostRuns, preprocessing, changed, budget, isWithdrawn);
+  }
+
+  ConsentState withdrawn(boolean changed) {
+    return new ConsentState(terms, sets, lostRuns, preprocessing, runs, budget, changed);
   }
 
   /** Whether the owner has this key from the partner itself, not only from the operator. */

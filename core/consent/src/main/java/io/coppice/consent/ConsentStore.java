@@ -55,16 +55,19 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
 
   /** The state without the budget, so that a damaged budget stops only the runs that need it. */
   ConsentState read() {
-    return home.map(
-            own ->
-                new ConsentState(
-                    terms.get(),
-                    sets(own),
-                    RollbackDetector.lostRuns(own),
-                    preprocessing(own),
-                    runs(own),
-                    Budget.UNUSED))
-        .orElseGet(() -> ConsentState.of(terms.get()));
+    return home.map(this::read).orElseGet(() -> ConsentState.of(terms.get()));
+  }
+
+  private ConsentState read(PartnerHome own) {
+    PreprocessingConsent preprocessing = preprocessing(own);
+    return new ConsentState(
+        terms.get(),
+        sets(own),
+        RollbackDetector.lostRuns(own),
+        preprocessing,
+        runs(own),
+        Budget.UNUSED,
+        own.hasWithdrawn() || preprocessing.hasWithdrawal());
   }
 
   static PartnerSets sets(PartnerHome home) {

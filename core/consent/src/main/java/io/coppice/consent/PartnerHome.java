@@ -58,6 +58,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The question whether to take part at all. */
   public static final String CONSENT = "consent.json";
 
+  /** Exists while the consent is withdrawn. It is empty, so that it fits on a full disk. */
+  private static final String WITHDRAWN = "withdrawn";
+
   /** The question whether runs may bring networks of their own. */
   public static final String ANY_NETWORK = "any-network.json";
 
@@ -224,6 +227,38 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   public boolean hasConsented() {
     return answer(CONSENT).orElse(false);
+  }
+
+  /**
+   * Takes back the consent, until the owner agrees again. A running partner sends no further
+   * update.
+   *
+   * @throws UserError if no partner has used this directory, or it cannot be written
+   */
+  public void withdraw() {
+    if (Files.notExists(keyFile)) {
+      throw UserError.badInput(
+          "%s is no partner's directory, so nothing is withdrawn; name yours with --dir.",
+          directory);
+    }
+    try {
+      Files.write(file(WITHDRAWN), new byte[0]);
+      WholeFile.flush(directory);
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+
+  boolean hasWithdrawn() {
+    return Files.exists(file(WITHDRAWN)) || !answer(CONSENT).orElse(true);
+  }
+
+  void endWithdrawal() {
+    try {
+      Files.deleteIfExists(file(WITHDRAWN));
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
   }
 
   /** Whether runs may start from weights that only the operator vouches for. */

@@ -65,6 +65,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     // Noise protects people however a run scales the columns that the schema allows.
     boolean isCovered =
         run.hasDifferentialPrivacy()
+            && isIntact()
             && !addsClasses(spec)
             && (counts ? differences : schema.differences(spec, false)).isEmpty();
     if (isFirst || isCovered) {
@@ -117,7 +118,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   boolean isDeclined(RunDefinition run) {
-    return answer(run).equals(Optional.of(Answer.NO));
+    return answer(run).filter(Answer::isRefusal).isPresent();
   }
 
   /** What is new in a run's preprocessing, compared with the most similar agreed one. */
@@ -151,7 +152,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
               false));
     }
     return answer(run).filter(Answer::isAgreement).isEmpty()
-        ? with(run, Answer.NO, differences(run), derivedFrom)
+        ? with(run, Answer.DECLINED, differences(run), derivedFrom)
         : this;
   }
 
@@ -159,7 +160,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   Map<String, Answer> answered() {
     Map<String, Answer> said = new TreeMap<>();
     entries.forEach((id, entry) -> said.put(id, entry.answer()));
-    said.values().retainAll(List.of(Answer.YES, Answer.NO));
+    said.values().retainAll(List.of(Answer.YES, Answer.DECLINED, Answer.NO));
     return said;
   }
 
@@ -185,7 +186,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     Map<String, Agreement> all = new TreeMap<>(entries);
     entries.forEach(
         (id, entry) -> {
-          if (entry.answer() == Answer.NO && entry.preprocessing().isPresent()) {
+          if (entry.answer().isRefusal() && entry.preprocessing().isPresent()) {
             String algorithm = id.replaceFirst("^[0-9a-f]+", "");
             all.putIfAbsent(digest(entry.preprocessing().get()) + algorithm, entry);
           }
@@ -211,9 +212,24 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return Digests.hex(digest).substring(0, 40);
   }
 
+  private boolean isIntact() {
+    return entries.values().stream().noneMatch(one -> one.recovered() || one.isWithdrawal());
+  }
+
+  /** Whether the owner has turned a yes into a no in its file. */
+  boolean hasWithdrawal() {
+    return entries.values().stream().anyMatch(Agreement::isWithdrawal);
+  }
+
+  PreprocessingConsent renewed() {
+    Map<String, Agreement> changed = new TreeMap<>(entries);
+    changed.replaceAll((_, one) -> one.isWithdrawal() ? one.afterRenewal() : one);
+    return new PreprocessingConsent(changed);
+  }
+
   /** Whether the next preprocessing that matches the schema needs no question. */
   boolean isFirstOpen() {
-    return entries.values().stream().noneMatch(Agreement::recovered)
+    return isIntact()
         && agreed()
             .allMatch(
                 one ->

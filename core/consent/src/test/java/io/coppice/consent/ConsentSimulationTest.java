@@ -144,6 +144,7 @@ class ConsentSimulationTest {
         case 6 -> people.clear(random.nextInt(people.length()));
         case 7, 8 -> agree(invited());
         case 9, 10, 11, 12 -> define();
+        case 13 -> state = state.withdrawn(random.nextInt(4) == 0);
         default -> {
           if (!disk.runs.isEmpty()) {
             train(any(disk.runs.values()));
@@ -205,7 +206,8 @@ class ConsentSimulationTest {
                 state.lostRuns(),
                 state.preprocessing(),
                 state.runs(),
-                state.budget());
+                state.budget(),
+                state.isWithdrawn());
         noteDepartures(partners);
         restart();
       }
@@ -233,7 +235,8 @@ class ConsentSimulationTest {
               Set.copyOf(lost),
               state.preprocessing(),
               reread(state.runs(), RunConsent.class),
-              Budget.parse(state.budget().text().lines().toList()));
+              Budget.parse(state.budget().text().lines().toList()),
+              state.isWithdrawn());
       cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, cohorts.lines());
       joined.clear();
     }
@@ -275,6 +278,7 @@ class ConsentSimulationTest {
           || !allows(run, new RunFacts.Update(logged.round, keepers))) {
         return;
       }
+      assertThat(state.isWithdrawn()).as("an update without consent").isFalse();
       if (run.hasDifferentialPrivacy()) {
         double epsilon = run.definition().getPrivacy().getEpsilon();
         noisyUpdates.put(

@@ -476,6 +476,40 @@ class PreprocessingConsentTest {
     Path file = home("a").file(PreprocessingConsent.file(run(USUAL)));
     Files.writeString(file, Files.readString(file).replace(word, edited));
     assertThat(answer(site, run(USUAL))).isEqualTo("CONSENT");
+    assertThat(answer(site, run(withMean(51), "privacy.epsilon=1"))).isNotEqualTo("joins");
+
+    site.consent.renew();
+    assertThat(answer(site, run(USUAL))).isEqualTo("CONSENT");
+    assertThat(answer(site, run(withMean(52), "privacy.epsilon=1"))).isEqualTo("UNANSWERED");
+    site.consent.remember(run(USUAL), true);
+    assertThat(answer(site, run(USUAL))).isEqualTo("joins");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"command", "one file", "first answer"})
+  void aWithdrawalCoversAllThatWasAgreed(String way) throws IOException {
+    Site site = partner("a", rows(100, 30));
+    RunDefinition begun = run(withMean(51), "privacy.epsilon=1");
+    assertThat(List.of(answer(site, run(USUAL)), answer(site, begun))).containsOnly("joins");
+    Path file = home("a").file(PreprocessingConsent.file(run(USUAL)));
+    switch (way) {
+      case "command" -> home("a").withdraw();
+      case "one file" -> Files.writeString(file, Files.readString(file).replace("first", "no"));
+      default -> home("a").remember(PartnerHome.CONSENT, false);
+    }
+
+    for (RunDefinition run : List.of(run(USUAL), begun, run(withMean(52), "privacy.epsilon=1"))) {
+      assertThat(answer(site, run)).isEqualTo("CONSENT");
+    }
+    assertThat(site.consent.decide(begun, new RunFacts.Update(0, Map.of())).objection())
+        .hasValueSatisfying(why -> assertThat(why.sentence()).contains("withdrawn"));
+    assertThat(site.consent.decide(begun, RunFacts.Start.UNCHECKED).objection())
+        .as("the keeper")
+        .isEmpty();
+
+    home("a").remember(PartnerHome.CONSENT, true);
+    site.consent.renew();
+    assertThat(answer(site, begun)).isEqualTo("joins");
   }
 
   @Test

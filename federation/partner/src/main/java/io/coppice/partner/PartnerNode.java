@@ -104,6 +104,9 @@ public final class PartnerNode implements AutoCloseable {
   /** Whether the log was compared with the seals that this partner remembers. */
   private volatile boolean isCompared;
 
+  /** As of the last look at the owner's answers. */
+  private volatile boolean isWithdrawn;
+
   /** Null until the partner takes part. */
   private volatile @Nullable RollbackDetector detector;
 
@@ -378,6 +381,7 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   private void takePart() {
+    isWithdrawn = consent.state().isWithdrawn();
     RelayTransport.of(log.cluster()).onReconnection(this::mention);
     RelayTransport.of(log.cluster()).onProgress(this::detail);
     tasks.every(LOOK, new Watch());
@@ -525,11 +529,17 @@ public final class PartnerNode implements AutoCloseable {
 
     void watch() {
       tasks.every(data.interval(), this::takeNewData);
-      tasks.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
+      tasks.every(Duration.ofSeconds(1), this::compute);
+    }
+
+    private void compute() {
+      if (!isWithdrawn) {
+        baseline.computeNext(data);
+      }
     }
 
     private void takeNewData() {
-      if (data.refresh()) {
+      if (!isWithdrawn && data.refresh()) {
         onNewData(List.of());
       }
     }
@@ -548,6 +558,9 @@ public final class PartnerNode implements AutoCloseable {
 
     @Override
     public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
+      if (consent.state().isWithdrawn()) {
+        return Optional.of(data.schema()); // the run is refused, so it must not cause a reading
+      }
       if (data.refreshFor(run.id())) { // the next look may be minutes away
         onNewData(List.of(run.id()));
       }
@@ -622,9 +635,19 @@ public final class PartnerNode implements AutoCloseable {
       open = stillOpen;
       if (!newest.equals(answers) || mayHaveBudget) {
         answers = newest;
+        noteWithdrawal();
         agent.reconsider();
       }
       files.ifPresent(own -> own.baseline.onRuns(found, stillOpen));
+    }
+  }
+
+  private void noteWithdrawal() {
+    boolean before = isWithdrawn;
+    isWithdrawn = consent.state().isWithdrawn();
+    if (isWithdrawn && !before) {
+      agent.rejoin(List.of()); // also stops a round that is being trained
+      say(Diagnostic.info("You have withdrawn your consent, so no run uses your data any more."));
     }
   }
 

@@ -41,6 +41,9 @@ public sealed interface Question {
       boolean hasTrainer)
       implements Question {}
 
+  /** After a withdrawal: may runs use the data again, as the owner had agreed before? */
+  record Renewal() implements Question {}
+
   /**
    * For the owner of a table, on the first day: do runs need differential privacy? Yes is the safe
    * answer. After a no, readers of the log may rebuild rows.

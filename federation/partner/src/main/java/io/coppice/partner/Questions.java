@@ -57,6 +57,9 @@ final class Questions {
   /** The subjects of all questions so far. A "no" counts until the next start. */
   private final Set<List<?>> asked = new HashSet<>();
 
+  /** Only the next start asks again, so that no run can make an owner reconsider. */
+  private final boolean wasWithdrawn;
+
   /** A cache, because the words of a key are deliberately slow to compute. */
   private final Map<Partner, String> keyWords = new HashMap<>();
 
@@ -66,6 +69,7 @@ final class Questions {
     this.log = log;
     this.approver = approver;
     this.say = say;
+    this.wasWithdrawn = consent.state().isWithdrawn();
   }
 
   /**
@@ -148,6 +152,17 @@ final class Questions {
    */
   boolean askAbout(List<RunDefinition> runs) {
     int before = asked.size();
+    if (wasWithdrawn && consent.state().isWithdrawn()) {
+      Question renewal = new Question.Renewal();
+      askOnce(
+          List.of(renewal),
+          renewal,
+          yes -> {
+            if (yes) {
+              consent.renew();
+            }
+          });
+    }
     for (RunState state : unfinished(runs)) {
       RunDefinition run = state.run();
       settle(run, new RunFacts.Review());

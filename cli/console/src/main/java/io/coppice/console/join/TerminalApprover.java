@@ -35,6 +35,7 @@ public final class TerminalApprover implements Approver {
         switch (question) {
           case Question.KeyCheck keys -> explain(keys);
           case Question.Participation first -> explain(first);
+          case Question.Renewal _ -> explainRenewal();
           case Question.Noise _ -> explainNoise();
           case Question.Recipe run -> explain(run);
           case Question.Network network -> explain(network);
@@ -61,6 +62,12 @@ public final class TerminalApprover implements Approver {
         """,
         directory);
     return line("Share your personalised models there? [y/N]").orElse("").startsWith("y");
+  }
+
+  private String explainRenewal() {
+    out.printf("%nYou have withdrawn your consent, so no run uses your data.%n");
+    out.println("After a yes, your earlier answers count again, also for unfinished runs.");
+    return "Do you agree to take part again?";
   }
 
   private String explainNoise() {
