@@ -37,7 +37,11 @@ record Agreement(
      * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
      * runs without differential privacy need a yes for that.
      */
-    ONLY_WITH_NOISE;
+    ONLY_WITH_NOISE,
+    /**
+     * It was agreed to, but now reads a column that the table has gained or the owner has closed.
+     */
+    OUTDATED;
 
     boolean isRefusal() {
       return this == DECLINED || this == NO;
@@ -48,7 +52,9 @@ record Agreement(
     }
 
     boolean allows(RunDefinition run) {
-      return this == ONLY_WITH_NOISE ? run.hasDifferentialPrivacy() : isAgreement();
+      return this == ONLY_WITH_NOISE
+          ? run.hasDifferentialPrivacy()
+          : isAgreement() && this != OUTDATED;
     }
   }
 

@@ -49,13 +49,19 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
       return with(run, answer(run).orElseThrow(), differences, Optional.empty())
           .consider(run, schema, statistics);
     }
+    List<SchemaDifference> opened =
+        differences.stream().filter(SchemaDifference::opensColumn).toList();
+    if (allows(run) && !differences(run).containsAll(opened)) {
+      return with(run, Answer.OUTDATED, differences, find(run).flatMap(Agreement::derivedFrom));
+    }
     if (allows(run) || isDeclined(run)) {
       return this;
     }
     if (statistics.isPresent()
         && mayFollow(run, statistics.get())
+        && differences(statistics.get()).containsAll(opened)
         && differences(statistics.get()).containsAll(schema.differencesAfterStatistics(spec))) {
-      return with(run, Answer.FIRST, List.of(), statistics.map(PreprocessingConsent::id));
+      return with(run, Answer.FIRST, opened, statistics.map(PreprocessingConsent::id));
     }
     boolean isFirst =
         isFirstOpen()

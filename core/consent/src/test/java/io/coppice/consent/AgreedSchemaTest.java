@@ -342,4 +342,48 @@ class AgreedSchemaTest {
     assertThat(decide(data, spec.with(List.of("ill", "well", "dead"), List.of())))
         .isInstanceOf(ConsentDecision.Ask.class);
   }
+
+  /** The table with a further column of the two classes. */
+  private static List<String> adding(String title, List<String> lines) {
+    return lines.stream()
+        .map(row -> row + ";" + (row.startsWith("P") ? row.replaceFirst(".*;", "") : title))
+        .toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"mood", "target"})
+  void aNewColumnIsNoLabelWithoutAYes(String title) throws IOException {
+    List<String> lines = new ArrayList<>(table("patient", ";"));
+    lines.set(0, lines.getFirst().replace("label", "outcome"));
+    clinic = new Clinic(directory, "");
+    clinic.home.rememberLimit("none");
+    file = directory.resolve("a.csv");
+    LocalDataSource data = restartWith(lines);
+    clinic.home.remember(PartnerHome.CONSENT, true);
+    List<Feature> columns = List.of(Feature.Number.ofRange("cost", 0, 2000));
+    List<String> classes = List.of("ill", "well");
+    assertThat(decide(data, DataSpec.ofTable(Optional.of("outcome"), classes, columns)))
+        .isInstanceOf(ConsentDecision.Join.class);
+
+    DataSpec crafted = DataSpec.ofTable(Optional.of(title), classes, columns);
+    assertThat(decide(restartWith(adding(title, lines)), crafted))
+        .isInstanceOf(ConsentDecision.Ask.class);
+    clinic.options("label: " + title);
+    assertThat(decide(restartWith(adding(title, lines)), crafted))
+        .isInstanceOf(ConsentDecision.Join.class);
+  }
+
+  @Test
+  void anEarlierYesDoesNotCoverAColumnThatWasClosedSince() throws IOException {
+    List<String> lines = table("patient", ";");
+    assertThat(decide(agree("a.csv", lines), spec)).isInstanceOf(ConsentDecision.Join.class);
+    clinic.options("schema: {sex: unused}");
+    LocalDataSource data = restartWith(lines);
+    assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Ask.class);
+    assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Ask.class);
+    assertThat(clinic.consent().state().preprocessing().isFirstOpen()).isFalse();
+
+    clinic.consent().remember(run(data, spec), true);
+    assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Join.class);
+  }
 }

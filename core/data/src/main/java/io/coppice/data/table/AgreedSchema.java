@@ -86,7 +86,9 @@ public record AgreedSchema(
               column.hasWords(),
               column.isMostlyFilled(people),
               column.agreed().map(Guess::unique).orElse(column.different() == column.filled()),
-              isAdded && !options.mentions(title),
+              isAdded
+                  && !options.mentions(title)
+                  && options.label().filter(title::equalsIgnoreCase).isEmpty(),
               column.original().range().getCount()));
     }
     return new AgreedSchema(

@@ -208,6 +208,7 @@ public final class ExpectedSchema {
     } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
       compare(named.get(), spec.target().isPresent(), found);
     }
+    named.ifPresent(column -> noteIfNew(column, found));
     if (setsClasses && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
       lacking.removeIf(new Vocabulary(spec.classes())::contains);
@@ -233,12 +234,7 @@ public final class ExpectedSchema {
                             .orElse(isNeeded(c)))
             .toList();
     for (Feature feature : read) {
-      if (find(feature.name())
-          .flatMap(Column::agreed)
-          .filter(AgreedSchema.Guess::added)
-          .isPresent()) {
-        found.add(new SchemaDifference.NewColumn(feature.name()));
-      }
+      find(feature.name()).ifPresent(column -> noteIfNew(column, found));
       find(feature.name())
           .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
           .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
@@ -273,6 +269,12 @@ public final class ExpectedSchema {
 
   private Optional<Column> find(String name) {
     return table.flatMap(own -> own.find(name));
+  }
+
+  private static void noteIfNew(Column column, List<SchemaDifference> found) {
+    if (column.agreed().filter(AgreedSchema.Guess::added).isPresent()) {
+      found.add(new SchemaDifference.NewColumn(column.name()));
+    }
   }
 
   private void compare(Column column, boolean asNumber, List<SchemaDifference> found) {

@@ -27,6 +27,11 @@ public sealed interface SchemaDifference {
 
   record FewColumns(int count) implements SchemaDifference {}
 
+  /** Whether the run reads a column that only a yes opens. */
+  default boolean opensColumn() {
+    return this instanceof UnreadColumn || this instanceof NewColumn;
+  }
+
   /** For the owner; "it" is the run. */
   default String sentence() {
     return switch (this) {

@@ -22,6 +22,7 @@ import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Samples of a table before their preparation. A sample is {@code length} rows from its start on,
@@ -173,9 +174,13 @@ public record TableSamples(
     return table.columns().stream().anyMatch(column -> column.original() != column);
   }
 
-  /** The titles of the columns that the owner ignores. */
+  /** The titles of the columns that the owner ignores, or declares to be no features. */
   public List<String> hidden() {
-    return table.options().ignore();
+    Stream<String> closed =
+        table.columns().stream()
+            .filter(column -> column.declared().isPresent() && column.role() != ColumnRole.VALUES)
+            .map(Column::title);
+    return Stream.concat(table.options().ignore().stream(), closed).toList();
   }
 
   /**
