@@ -11,6 +11,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.LabelLeaks;
+import io.coppice.data.table.OptionFiles;
 import io.coppice.data.table.SchemaSkew;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.ValidationSplit;
@@ -70,6 +71,11 @@ public final class LocalDataSource implements PartnerData {
   /** The files' stamp when they were last read without a mistake. */
   private long stampInUse;
 
+  /** The owner's options when the files were last read, and those of the data in use. */
+  private List<String> optionsRead;
+
+  private volatile List<String> optionsInUse;
+
   /** Why the machine failed the last reading, which is then retried; null if it did not. */
   private String outage;
 
@@ -94,6 +100,8 @@ public final class LocalDataSource implements PartnerData {
     long start = System.nanoTime();
     stampRead = stamp();
     stampInUse = stampRead;
+    optionsRead = OptionFiles.contents(path);
+    optionsInUse = optionsRead;
     interval =
         Duration.ofNanos(
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
@@ -111,16 +119,16 @@ public final class LocalDataSource implements PartnerData {
     Path own = home.directory().toAbsolutePath().normalize();
     Path all = path.toAbsolutePath().normalize();
     try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
-      Stream<Path> options =
-          Files.isRegularFile(all) ? Stream.of(all.resolveSibling("data.yaml")) : Stream.empty();
-      return Stream.concat(files, options)
-          .filter(file -> all.startsWith(own) || !file.startsWith(own))
-          .map(Path::toFile)
-          .filter(File::canRead)
-          .mapToLong(file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
-          .sum();
+      return OptionFiles.contents(all).hashCode()
+          + files
+              .filter(file -> all.startsWith(own) || !file.startsWith(own))
+              .map(Path::toFile)
+              .filter(File::canRead)
+              .mapToLong(
+                  file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
+              .sum();
     } catch (IOException | UncheckedIOException e) {
-      return 0; // the reader says what is wrong
+      return OptionFiles.contents(all).hashCode(); // the reader says what is wrong
     }
   }
 
@@ -167,7 +175,10 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  /** Reads files that have changed, and have rested since the last call. Returns whether it did. */
+  /**
+   * Reads files that have changed, and have rested since the last call. Returns whether runs must
+   * ask for their samples again.
+   */
   public boolean refresh() {
     synchronized (reading) {
       long before = stampSeen;
@@ -194,7 +205,7 @@ public final class LocalDataSource implements PartnerData {
           return true;
         }
       }
-      if (now != stampInUse) {
+      if (now != stampInUse && hasNewestOptions()) {
         say.accept(
             Diagnostic.info(
                 "Run %s starts with your earlier data: %s %s.",
@@ -208,18 +219,28 @@ public final class LocalDataSource implements PartnerData {
     stampRead = stamp;
     String known = outage;
     outage = null;
+    List<String> optionsBefore = optionsRead;
+    optionsRead = OptionFiles.contents(path);
     try {
       AgentData data = reader.get();
       if (stamp() == stampRead) {
         take(data);
         stampInUse = stamp;
+        optionsInUse = optionsRead;
         return true;
       }
     } catch (DataFormatException | UserError e) {
       outage = isOutage(e) ? e.getMessage() : null;
       if (!e.getMessage().equals(known)) {
-        say.accept(Diagnostic.info("Your earlier data stay in use: " + e.getMessage()));
+        say.accept(
+            optionsRead.equals(optionsInUse)
+                ? Diagnostic.info("Your earlier data stay in use: " + e.getMessage())
+                : Diagnostic.warning(
+                    "options-unusable",
+                    "No run gets your data until your new options can be applied: "
+                        + e.getMessage()));
       }
+      return !optionsRead.equals(optionsBefore);
     }
     return false;
   }
@@ -229,6 +250,10 @@ public final class LocalDataSource implements PartnerData {
     return failure instanceof UserError
         || failure.getCause() instanceof FileSystemException
         || (failure.getCause() != null && failure.getCause().getClass() == IOException.class);
+  }
+
+  private boolean hasNewestOptions() {
+    return OptionFiles.contents(path).equals(optionsInUse);
   }
 
   private boolean isUnsaved() {
@@ -295,6 +320,11 @@ public final class LocalDataSource implements PartnerData {
    */
   @Override
   public synchronized AgentData samplesFor(RunDefinition run) {
+    if (!hasNewestOptions()) { // they may hide a column of the earlier data
+      throw new DataFormatException(
+          "The options for %s have changed, but are not applied yet; 'coppice data check' shows any mistake.",
+          path);
+    }
     if (run.algorithm().trainsNetwork()) {
       SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
       tellLeaks(run, newest.train());

@@ -3,6 +3,7 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.DataSpec;
@@ -385,5 +386,24 @@ class AgreedSchemaTest {
 
     clinic.consent().remember(run(data, spec), true);
     assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Join.class);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "data.yml, 'ignore: [sex]'",
+    "data.yaml, 'ignore: [Sex]'",
+    "data.yaml, 'ignore: [sex'"
+  })
+  void refusedOptionsKeepTheEarlierDataFromRuns(String name, String text) throws IOException {
+    LocalDataSource data = agree("a.csv", table("patient", ";"));
+    RunDefinition run = run(data, spec);
+    Path options = Files.writeString(directory.resolve(name), text);
+    assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
+    assertThat(said.getLast()).contains("No run gets your data", name);
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("not applied");
+
+    Files.delete(options);
+    assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
+    assertThat(data.samplesFor(run).train().size()).isEqualTo(60);
   }
 }

@@ -153,6 +153,11 @@ final class Formats {
           directory, names(files));
     }
     if (folders.size() == 1) { // hubs and archives like one more folder
+      Path options = directory.resolve("data.yaml");
+      if (hasTable(folders.getFirst()) && Files.exists(options)) {
+        throw new DataFormatException(
+            "%s is not beside its table; move it to %s.", options, folders.getFirst());
+      }
       return at(folders.getFirst(), optionsIn);
     }
     if (folders.stream().anyMatch(Formats::hasTable)) {

@@ -7,7 +7,6 @@ import io.coppice.data.MissingValues;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -59,7 +58,6 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
                 && range.getFirst() < range.getLast()
                 && range.stream().allMatch(Double::isFinite)),
         "its range must be two ascending numbers, such as [0, 120].");
-    checkArgument(Set.copyOf(values).size() == values.size(), "it lists a value twice.");
     // A guessed schema lists a code as a value, and its owner then only adds the gap.
     values = values.stream().filter(Predicate.not(MissingValues.with(gaps)::contain)).toList();
   }

@@ -79,6 +79,13 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
                 () ->
                     new IllegalArgumentException(
                         "'label: COLUMN' must name a column of the schema."));
+    for (String name :
+        Stream.concat(options.ignore().stream(), options.together().stream()).toList()) {
+      checkArgument(
+          columns.containsKey(name) || columns.keySet().stream().noneMatch(name::equalsIgnoreCase),
+          "The schema spells %s with other capitals; use one spelling.",
+          name);
+    }
     columns.remove(label);
     columns.keySet().removeIf(title -> options.ignore().contains(title) || options.groupsBy(title));
     columns.values().removeIf(column -> column.kind().role != ColumnRole.VALUES);

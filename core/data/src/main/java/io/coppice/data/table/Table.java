@@ -1,13 +1,16 @@
 package io.coppice.data.table;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.NearMiss;
 import io.coppice.common.Numbers;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
+import io.coppice.data.Vocabulary;
 import io.coppice.data.image.ImageFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -20,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -75,6 +79,9 @@ public final class Table {
 
   /** Columns that the files mark as classes. */
   private final Set<String> marked = new HashSet<>();
+
+  /** The titles of the columns that name images. */
+  private final Set<String> removed = new HashSet<>();
 
   private final List<String> classLines = new ArrayList<>();
   private final Set<String> shortLines = new HashSet<>();
@@ -457,6 +464,7 @@ public final class Table {
 
   /** Takes a column that is no feature out of the table. */
   void remove(Column column) {
+    removed.add(column.title());
     columns.remove(column.name());
     all.remove(column.name());
   }
@@ -512,6 +520,10 @@ public final class Table {
         options.identifier().isPresent() ? "identifier" : "together",
         options.together().stream().toList());
     checkNamed("keep", options.keep());
+    if (!mapping().isForNewRows()) {
+      checkNoInnerOptions();
+      checkNamed("schema", described());
+    }
     mapping().applyTo(this);
     options.agreed().ifPresent(agreed -> agreed.check(this));
     if (!mapping().isForNewRows()) {
@@ -546,17 +558,45 @@ public final class Table {
     return TableSamples.of(this, samples);
   }
 
+  /** The options above partition folders count for all of them. */
+  private void checkNoInnerOptions() {
+    for (Part part : parts) {
+      Path inner = part.file().resolveSibling(TableOptions.FILE);
+      if (!inner.equals(options.fileFor(part.file())) && Files.exists(inner)) {
+        throw new DataFormatException(
+            "%s is not read; move its options to %s.", inner, options.fileFor(part.file()));
+      }
+    }
+  }
+
+  /** The schema's columns that the files must have. Test data may lack the label. */
+  private List<String> described() {
+    List<String> labels = options.label().map(List::of).orElse(ClassColumn.DEFAULT_NAMES);
+    boolean lacksLabel = ClassColumn.byTitle(this, Optional.empty()).isEmpty();
+    return options.schema().columns().keySet().stream()
+        .filter(title -> !mapping().isDeclaredMissing(title) && !removed.contains(title))
+        .filter(title -> !(lacksLabel && labels.contains(title)))
+        .toList();
+  }
+
+  private void noteUnlistedClasses(Column label) {
+    List<String> values = label.declared().map(ColumnSchema::values).orElse(List.of());
+    Vocabulary listed = new Vocabulary(values);
+    Map<String, Integer> counts = values.isEmpty() ? Map.of() : label.original().counts();
+    for (String name : new TreeSet<>(counts.keySet())) {
+      if (!listed.contains(name)) {
+        notes.warnItem(
+            "unlisted-classes",
+            "The schema lacks these classes, so a run from it skips their rows: %s.",
+            name + " (" + Numbers.count(counts.get(name), "row") + ")");
+      }
+    }
+  }
+
   /** Limits the features to their declared ranges and categories. */
   private void applySchema() {
-    options.schema().columns().keySet().stream()
-        .filter(title -> !all.containsKey(title) && !mapping().isDeclaredMissing(title))
-        .forEach(
-            title ->
-                notes.warnItem(
-                    "unknown-schema-columns",
-                    "The schema describes columns that the table lacks: %s.",
-                    title));
     Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    label.ifPresent(this::noteUnlistedClasses);
     for (Column column : columns()) {
       if (column.declared().filter(own -> own.kind().role == ColumnRole.VALUES).isEmpty()
           || label.equals(Optional.of(column))) {
@@ -609,7 +649,9 @@ public final class Table {
             file(),
             mapping().replaces(name)
                 ? " Use the column's name in the file, not the mapped one."
-                : "");
+                : NearMiss.of(name, all.keySet())
+                    .map(meant -> " Did you mean " + meant + "?")
+                    .orElse(""));
       }
     }
   }

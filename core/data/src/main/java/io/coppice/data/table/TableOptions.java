@@ -3,8 +3,10 @@ package io.coppice.data.table;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.format;
 
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
@@ -16,18 +18,21 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.yaml.snakeyaml.Yaml;
-import org.yaml.snakeyaml.constructor.SafeConstructor;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
 import org.yaml.snakeyaml.nodes.MappingNode;
 import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
 import org.yaml.snakeyaml.reader.UnicodeReader;
 
 /**
@@ -74,7 +79,8 @@ public record TableOptions(
 
   static final String FILE = "data.yaml";
 
-  private static final ObjectMapper MAPPER = new ObjectMapper().registerModule(new Jdk8Module());
+  private static final ObjectMapper MAPPER =
+      new ObjectMapper().registerModule(new Jdk8Module()).addHandler(new Flags());
 
   static final TableOptions DEFAULTS = MAPPER.convertValue(Map.of(), TableOptions.class);
 
@@ -179,13 +185,21 @@ public record TableOptions(
    * @throws DataFormatException if the file is malformed
    */
   public static TableOptions in(Path directory, Optional<String> label) {
+    List<Path> misnamed = OptionFiles.misnamed(directory);
+    if (!misnamed.isEmpty()) {
+      throw new DataFormatException(
+          "%s has options for a table, but only %s is read. Put them there, or move the file to another directory.",
+          misnamed.getFirst(), directory.resolve(FILE));
+    }
     return read(directory.resolve(FILE), label);
   }
 
   /** As {@link #in}, for a file of any name. */
   public static TableOptions read(Path file, Optional<String> label) {
     try (InputStream in =
-        Files.exists(file) ? Files.newInputStream(file) : InputStream.nullInputStream()) {
+        Files.exists(file, LinkOption.NOFOLLOW_LINKS)
+            ? Files.newInputStream(file)
+            : InputStream.nullInputStream()) {
       Node document = new Yaml(PlainYaml.options()).compose(new UnicodeReader(in));
       TableSchema schema =
           document instanceof MappingNode keys
@@ -195,7 +209,7 @@ public record TableOptions(
           document instanceof MappingNode keys
               ? Mapping.takeFrom(keys, file)
               : new Mapping(file, false);
-      Object content = document == null ? null : new Values().of(document);
+      Object content = document == null ? null : asText(document);
       ObjectNode entries =
           MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
       if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's file
@@ -221,14 +235,38 @@ public record TableOptions(
     }
   }
 
-  /** Builds the values of a document that is already parsed. */
-  private static final class Values extends SafeConstructor {
-    Values() {
-      super(PlainYaml.options());
+  /**
+   * Lists, maps and texts, because YAML would turn the name {@code NO} into false and {@code 010}
+   * into 8. The option's type decides what a text means. Null for a key without a value.
+   */
+  private static Object asText(Node node) {
+    if (node.getTag().isSecondary()) { // such as !name, which would vanish
+      throw new YAMLException("tag");
     }
+    return switch (node) {
+      case SequenceNode list -> list.getValue().stream().map(TableOptions::asText).toList();
+      case MappingNode map -> {
+        Map<String, Object> entries = new LinkedHashMap<>();
+        map.getValue()
+            .forEach(
+                entry ->
+                    entries.put(
+                        String.valueOf(asText(entry.getKeyNode())), asText(entry.getValueNode())));
+        yield entries;
+      }
+      case ScalarNode word when !word.isPlain() || !word.getValue().isEmpty() -> word.getValue();
+      default -> null;
+    };
+  }
 
-    Object of(Node document) {
-      return constructDocument(document);
+  /** Reads YAML's further words for true and false, where an option needs one of the two. */
+  private static final class Flags extends DeserializationProblemHandler {
+    @Override
+    public Object handleWeirdStringValue(
+        DeserializationContext context, Class<?> type, String text, String problem) {
+      return type == Boolean.class && text.matches("(?i)yes|on|no|off")
+          ? text.matches("(?i)yes|on")
+          : NOT_HANDLED;
     }
   }
 

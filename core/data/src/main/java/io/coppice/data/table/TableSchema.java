@@ -102,10 +102,22 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
     return new ColumnSchema(
         ColumnSchema.Kind.named(String.join(" ", parts.getOrDefault("kind", List.of()))),
         parts.getOrDefault("range", List.of()).stream().map(Notation.POINT::exact).toList(),
-        parts.getOrDefault("values", List.of()).stream()
-            .map(word -> Column.plain(word, Notation.POINT.number(word)))
-            .toList(),
+        categories(parts.getOrDefault("values", List.of())),
         parts.getOrDefault("gaps", List.of()));
+  }
+
+  private static List<String> categories(List<String> words) {
+    Map<String, String> written = new LinkedHashMap<>();
+    for (String word : words) {
+      String other = written.put(Column.plain(word, Notation.POINT.number(word)), word);
+      checkArgument(!word.equals(other), "it lists %s twice.", word);
+      checkArgument(
+          other == null,
+          "%s and %s are one category, because they are the same whole number; list one of them, or give one a letter in the table.",
+          other,
+          word);
+    }
+    return List.copyOf(written.keySet());
   }
 
   private static List<NodeTuple> entries(Node node) {

@@ -1,0 +1,94 @@
+package io.coppice.data.table;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.coppice.common.NearMiss;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Finds the files that an owner has meant as {@value TableOptions#FILE}, whatever their name. */
+public final class OptionFiles {
+
+  /** Editors on Windows add an ending that their users do not see. */
+  private static final Pattern ENDING =
+      Pattern.compile("(?i)[._,-](ya?ml|yam|ymal|yalm)(\\.txt|\\.ya?ml)?\\s*$");
+
+  private static final Pattern KEY = Pattern.compile("(?m)^[^\\w\\s#]{0,3}([\\w-]+)\"? *:");
+  private static final int MAX_BYTES = 1 << 20;
+
+  private static final Set<String> KEYS =
+      Stream.concat(
+              Stream.of(TableOptions.class.getRecordComponents()).map(RecordComponent::getName),
+              Stream.of("columns", "words", "classes", "missing"))
+          .collect(Collectors.toSet());
+
+  private OptionFiles() {}
+
+  /** The text of all options for the data at a path, so that a reader notices a change. */
+  public static List<String> contents(Path data) {
+    Path directory = Files.isDirectory(data) ? data : data.toAbsolutePath().getParent();
+    return Stream.concat(
+            Stream.of(directory.resolve(TableOptions.FILE)), misnamed(directory).stream())
+        .map(OptionFiles::text)
+        .toList();
+  }
+
+  /** Whether a file is a schema for tables, and not the settings of a run. */
+  public static boolean isSchema(Path file) {
+    return keys(file).contains("schema");
+  }
+
+  static List<Path> misnamed(Path directory) {
+    List<String> names =
+        List.of(
+            Objects.requireNonNullElse(directory.toAbsolutePath().toFile().list(), new String[0]));
+    Path right = directory.resolve(TableOptions.FILE);
+    boolean hasRight = Files.exists(right);
+    // Some file systems find Data.yaml under the right name.
+    boolean ignoresCase = hasRight && !names.contains(TableOptions.FILE);
+    return names.stream()
+        .filter(name -> ENDING.matcher(name).find() && !name.equals(TableOptions.FILE))
+        .filter(name -> !(ignoresCase && name.equalsIgnoreCase(TableOptions.FILE)))
+        .sorted()
+        .map(directory::resolve)
+        .filter(file -> isMeant(file, hasRight))
+        .toList();
+  }
+
+  /** Received schemas, old copies and the files of other tools may lie beside a table, too. */
+  private static boolean isMeant(Path file, boolean hasRight) {
+    String stem = ENDING.matcher(file.getFileName().toString()).replaceFirst("");
+    Set<String> keys = keys(file);
+    if (Collections.disjoint(keys, KEYS) || keys.contains("names")) { // or YOLO's file
+      return false;
+    }
+    return stem.equalsIgnoreCase("data")
+        || (!hasRight
+            && (NearMiss.of(stem, List.of("data")).isPresent()
+                || (KEYS.containsAll(keys) && !keys.contains("schema"))));
+  }
+
+  /** The keys at the start of a line. A parser would find none in a malformed file. */
+  private static Set<String> keys(Path file) {
+    String ascii = text(file).replace("\0", ""); // as in UTF-16
+    return KEY.matcher(ascii).results().map(key -> key.group(1)).collect(Collectors.toSet());
+  }
+
+  private static String text(Path file) {
+    try (InputStream in = Files.newInputStream(file)) {
+      return new String(in.readNBytes(MAX_BYTES), ISO_8859_1);
+    } catch (IOException _) {
+      return ""; // the reader of the options says what is wrong
+    }
+  }
+}
