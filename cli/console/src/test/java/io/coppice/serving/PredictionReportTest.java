@@ -189,4 +189,14 @@ class PredictionReportTest {
             "\"warning\":\"oxygen has an unknown category\"",
             "\"diagnostics\":[{\"severity\":\"warning\",\"code\":\"unknown-category\"");
   }
+
+  @Test
+  void aClassThatTheModelLacksIsAWarning() throws IOException {
+    assertThat(
+            of("crp,oxygen,label\n12,mask,ill\n9,mask,dead\n8,mask,\n")
+                .notes(OptionalDouble.empty()))
+        .filteredOn(Diagnostic::isWarning)
+        .map(Diagnostic::text)
+        .anyMatch(note -> note.startsWith("The model never predicts the class of 1 sample: dead."));
+  }
 }

@@ -68,6 +68,7 @@ public final class RunStarter {
    * @param schema describes the partners' tables, so that the data only test
    * @param from the run to continue: its id, {@code last}, or {@code last:ID}
    * @param people in the data of all partners, roughly
+   * @param acceptsMismatch whether to train even if the noisy statistics contradict the schema
    * @param ifAbsent whether an existing run with the same id and definition is accepted
    * @param dryRun whether the definition is only checked and described
    * @param typed the words of the command, so that an error can show it with a change
@@ -77,6 +78,7 @@ public final class RunStarter {
       Optional<Path> schema,
       Optional<String> from,
       Optional<Integer> people,
+      boolean acceptsMismatch,
       boolean ifAbsent,
       boolean dryRun,
       List<String> typed) {}
@@ -179,7 +181,11 @@ public final class RunStarter {
               ? "noisy histograms"
               : "statistics");
     } else if (plan.statistics().isPresent()) {
-      facts = facts.with(ask(plan.statistics().get(), id));
+      Facts.Sums sums = ask(plan.statistics().get(), id);
+      if (schema.isPresent() && sums instanceof Facts.Sums.Noisy(var found)) {
+        checkSchema(found.contradictions(), id);
+      }
+      facts = facts.with(sums);
       plan = RunPlanner.plan(given, facts);
       tell(plan);
     }
@@ -398,6 +404,20 @@ public final class RunStarter {
     } catch (UserError | DataFormatException e) {
       return new Facts.Sums.Failed(e.getMessage());
     }
+  }
+
+  /** Only the noisy sums decide this, because a partner's refusal would reveal its data. */
+  private void checkSchema(List<String> contradictions, String id) {
+    if (contradictions.isEmpty()
+        || options.acceptsMismatch()
+        || EventLog.of(cluster.config()).find(Optional.of(id)).isPresent()) {
+      return;
+    }
+    throw UserError.failed(
+        "Run %s stops before training spends its privacy budget, because the noisy statistics contradict %s:%n  %s%nCorrect that, and start again. To train with these statistics anyway, repeat the command with --accept-mismatch and the id in '--run %1$s'.",
+        id,
+        options.schema().orElseThrow(),
+        String.join(System.lineSeparator() + "  ", contradictions));
   }
 
   private void tellAboutData(List<Diagnostic> sentences) {

@@ -131,6 +131,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
             Optional.empty(),
             false,
             false,
+            false,
             List.of());
     RunDefinition defined =
         new RunStarter(

@@ -146,6 +146,25 @@ public final class PredictionReport {
     return first;
   }
 
+  /** The score leaves these samples out, although each of their answers is wrong. */
+  private Optional<Diagnostic> unknownClasses() {
+    Dataset inputs = answers.inputs();
+    List<String> names =
+        answered.stream()
+            .filter(i -> model.target().isEmpty() && !inputs.isKnown(i))
+            .mapToObj(inputs::className)
+            .filter(name -> !name.isEmpty())
+            .toList();
+    return names.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "unknown-classes",
+                "The model never predicts the class of %s: %s. The score leaves them out.",
+                Figures.count(names.size(), "sample"),
+                DataSpec.listed(names.stream().distinct().sorted().toList())));
+  }
+
   /**
    * What a person should know about the answers as a whole.
    *
@@ -167,6 +186,7 @@ public final class PredictionReport {
               "On the %s with a known label: %s.",
               Figures.count(labelled.length), answers.score(labelled)));
     }
+    unknownClasses().ifPresent(notes::add);
     int[] objects =
         Arrays.stream(labelled).filter(i -> !data.className(i).equals(Images.BACKGROUND)).toArray();
     if (data.areResizable() && objects.length > 0 && objects.length < labelled.length) {

@@ -34,6 +34,9 @@ final class RunStartCommand extends Subcommand {
   @Option(names = "--accept-unprotected")
   private boolean acceptsUnprotected;
 
+  @Option(names = "--accept-mismatch")
+  private boolean acceptsMismatch;
+
   @Option(names = "--data", paramLabel = "PATH")
   private Path data;
 
@@ -74,6 +77,7 @@ final class RunStartCommand extends Subcommand {
             Optional.ofNullable(schema),
             Optional.ofNullable(from),
             Optional.ofNullable(people),
+            acceptsMismatch,
             ifAbsent,
             dryRun,
             spec.root().commandLine().getParseResult().originalArgs());

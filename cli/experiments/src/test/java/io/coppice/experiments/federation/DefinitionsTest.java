@@ -433,7 +433,7 @@ class DefinitionsTest {
   }
 
   private static NoisyHistograms.Result histograms(Dataset own, int partners) {
-    return new NoisyHistograms.Result(own.proposal(), (long) partners * own.size(), 2);
+    return new NoisyHistograms.Result(own.proposal(), (long) partners * own.size(), 2, List.of());
   }
 
   private static Map<String, NoiseTerms> terms(NoiseTerms.Need need) {

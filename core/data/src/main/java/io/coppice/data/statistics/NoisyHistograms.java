@@ -1,6 +1,7 @@
 package io.coppice.data.statistics;
 
 import static io.coppice.common.Numbers.floats;
+import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
@@ -15,7 +16,10 @@ import io.coppice.data.table.ValueGroup;
 import io.coppice.engine.nn.Shape;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -44,6 +48,9 @@ public final class NoisyHistograms {
   /** The largest share over the smallest. So no class weighs ten times less than another. */
   private static final int MAX_UNEVEN = 100;
 
+  /** A range that clips a larger share of the people is wrong. */
+  private static final double MAX_OUTSIDE = 0.1;
+
   /** Marks a missing number, because inputs are never NaN. */
   private static final float MISSING = Float.MAX_VALUE;
 
@@ -54,8 +61,9 @@ public final class NoisyHistograms {
   /**
    * @param people an estimate, at least 1
    * @param noise the root of the number of keepers, divided by mu of statistics and training
+   * @param contradictions why a training with these classes and ranges would waste its budget
    */
-  public record Result(Proposal proposal, long people, double noise) {}
+  public record Result(Proposal proposal, long people, double noise, List<String> contradictions) {}
 
   private final DataSpec asked;
 
@@ -226,16 +234,33 @@ public final class NoisyHistograms {
         Math.min(MAX_RAMPS, PiecewiseLinearEncoding.mostRamps(people, asked.columns().size()));
     Notes notes = new Notes();
     double many = Math.max(6 * spread, people / 20.0);
+    Map<String, Double> outside = new LinkedHashMap<>();
     List<Feature> found = new ArrayList<>(asked.columns());
     for (int c = 0, next = 0; c < found.size(); c++) {
       if (found.get(c) instanceof Feature.Number number && number.ramps().isPresent()) {
-        columns.get(next).noteOutside(number.name(), signed, many, notes);
+        outside.put(number.name(), columns.get(next).outside(signed));
         found.set(c, column(number, columns.get(next++), signed, spread, most));
       }
     }
     if (asked.target().isPresent()) {
-      target.noteOutside(asked.label().orElse("the label"), signed, many, notes);
+      outside.put(asked.label().orElse("the label"), target.outside(signed));
     }
+    List<String> contradictions = new ArrayList<>();
+    outside.values().removeIf(count -> count <= many);
+    outside.forEach(
+        (name, count) -> {
+          notes.warnItem(
+              "outside-schema",
+              "Many values are outside the schema's range, so check it, the unit and the codes for missing values: %s.",
+              name);
+          if (count > MAX_OUTSIDE * people) {
+            contradictions.add(
+                format(
+                    "About %,.0f of %,d people are outside the range of %s. Check it, and the codes for missing values. A partner with another unit is warned in its own terminal.",
+                    count, people, name));
+          }
+        });
+    skipping(counts, spread, people).ifPresent(contradictions::add);
     double unknown = counts[length() - 1];
     notes.warnIf(
         unknown > 4 * spread,
@@ -248,7 +273,32 @@ public final class NoisyHistograms {
         asked.target().isPresent()
             ? spec.predicting(target(Moments.of(target.values(signed, spread))))
             : spec.with(asked.classes(), shares(counts, LEARNABLE * noise, notes));
-    return new Result(new Proposal(labelled, notes.list()), people, noise);
+    return new Result(new Proposal(labelled, notes.list()), people, noise, contradictions);
+  }
+
+  /** A misspelt class shows as an empty class and as skipped people, even if they are few. */
+  private Optional<String> skipping(double[] counts, double spread, long people) {
+    double skipped = counts[length() - 1];
+    List<String> empty =
+        IntStream.range(0, asked.classes().size())
+            .filter(c -> counts[peopleAt + 1 + c] < 3 * spread)
+            .mapToObj(asked.classes()::get)
+            .toList();
+    // A number to predict has no list that could lack something, but its cells may be words.
+    double allowed = asked.target().isPresent() ? 0.5 : empty.isEmpty() ? asked.leftOut() : 0;
+    if (skipped <= Math.max(4 * spread, allowed * people)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        format(
+            "About %,.0f of %,d people have no label, or one that the schema does not allow.%s",
+            skipped,
+            people,
+            empty.isEmpty()
+                ? ""
+                : " Hardly anybody has class "
+                    + DataSpec.listed(empty)
+                    + ", so check its spelling."));
   }
 
   private static Feature column(
@@ -328,13 +378,8 @@ public final class NoisyHistograms {
       return grid.values(own(counts), spread);
     }
 
-    void noteOutside(String name, double[] counts, double many, Notes notes) {
-      if (grid.outside(own(counts)) > many) {
-        notes.warnItem(
-            "outside-schema",
-            "Many values are outside the schema's range, so check it, the unit and the codes for missing values: %s.",
-            name);
-      }
+    double outside(double[] counts) {
+      return grid.outside(own(counts));
     }
 
     private double[] own(double[] counts) {

@@ -395,10 +395,42 @@ schema:
             .map(mean -> mean * rows.size() + (long) random.nextGaussian(0, deviation))
             .toArray();
 
-    Proposal found = histograms.read(total, deviation, 2).proposal();
+    NoisyHistograms.Result result = histograms.read(total, deviation, 2);
+    assertThat(result.contradictions()).hasSize(isTooNarrow ? 1 : 0);
+    Proposal found = result.proposal();
     Feature.Number age = (Feature.Number) found.spec().columns().getFirst();
     assertThat(age.mean()).isCloseTo(isTooNarrow ? 37 : 50, within(4.0));
     assertThat(age.deviation()).isCloseTo(isTooNarrow ? 6 : 17, within(5.0));
     assertThat(found.notes()).hasSize(isTooNarrow ? 1 : 0);
+  }
+
+  /** Every tenth or fiftieth of 3,000 people has the third class. */
+  @ParameterizedTest
+  @CsvSource({
+    "10, 'a, b, c', ''",
+    "10, 'a, b, c, d', ''",
+    "50, 'a, b', ''",
+    "10, 'a, b', does not allow",
+    "50, 'a, b, cc', 'class cc, so check its spelling'"
+  })
+  void noisyHistogramsFindAMissingOrMisspeltClass(int step, String classes, String why)
+      throws IOException {
+    options("label: y");
+    NoisyHistograms histograms =
+        new NoisyHistograms(
+            operators(
+                    "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: category, values: [%s]}}"
+                        .formatted(classes))
+                .spec());
+    Dataset rows =
+        histograms.preprocess(
+            table(
+                "x,y",
+                3000,
+                i -> random.nextFloat(9) + (i % step == 0 ? ",c" : i % 3 == 0 ? ",a" : ",b")));
+    long[] total = Arrays.stream(histograms.ofPerson(rows)).map(mean -> mean * 3000).toArray();
+    assertThat(histograms.read(total, 10.0 * NoisyHistograms.PERSON, 2).contradictions())
+        .hasSize(why.isEmpty() ? 0 : 1)
+        .allMatch(sentence -> sentence.contains(why));
   }
 }
