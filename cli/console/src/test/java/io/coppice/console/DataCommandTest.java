@@ -144,4 +144,28 @@ class DataCommandTest {
                 .out())
         .contains("The definition is valid", "classes no, yes");
   }
+
+  @Test
+  void aPartnerChecksItsTableAgainstAReceivedSchema() throws IOException {
+    String schema =
+        """
+        label: outcome
+        schema:
+          weight: {kind: number, range: [0, 150], unit: kg}
+          outcome: {kind: category, values: [home, transferred]}
+        """;
+    String rows = "weight,outcome\n" + "170,home\n120,transferred\n120,home\n".repeat(20);
+    String[] check = {
+      "data",
+      "check",
+      write("a.csv", rows).toString(),
+      "--file",
+      write("schema.yaml", schema).toString()
+    };
+    assertThat(CommandRun.of(check).out())
+        .contains("weight in kg", "weight (20 of 60 outside 0 to 150 kg)");
+
+    write("schema.yaml", schema.replace("transferred", "transfered"));
+    assertThat(CommandRun.of(check).err()).contains("There is no class 'transferred'");
+  }
 }

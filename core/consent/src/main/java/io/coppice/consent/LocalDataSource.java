@@ -325,6 +325,10 @@ public final class LocalDataSource implements PartnerData {
           "The options for %s have changed, but are not applied yet; 'coppice data check' shows any mistake.",
           path);
     }
+    List<String> units = SchemaSkew.units(run.dataSpec());
+    if (!units.isEmpty()) {
+      tell(run, Diagnostic.info("It expects " + String.join(", ", units) + "."));
+    }
     if (run.algorithm().trainsNetwork()) {
       SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
       tellLeaks(run, newest.train());

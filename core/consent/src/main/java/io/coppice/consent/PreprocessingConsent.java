@@ -10,6 +10,7 @@ import io.coppice.data.table.SchemaDifference;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.DataColumn;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.Digests;
 import java.nio.ByteBuffer;
@@ -176,6 +177,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     data.setShares(List.of());
     data.setIgnored(List.of());
     data.setTargetUnit("");
+    for (DataColumn column : data.getColumns()) {
+      column.setRange(List.of());
+      column.setUnit("");
+    }
     return data;
   }
 

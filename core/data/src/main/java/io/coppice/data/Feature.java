@@ -62,6 +62,8 @@ public sealed interface Feature {
    * @param fill what a missing value counts as; empty for the mean of each input
    * @param gaps numbers that mean a missing value
    * @param declared whether only its range is known, which the outer knots give
+   * @param range the lowest and highest value that the schema expects, for warnings; may be empty
+   * @param unit for people; may be empty
    */
   record Number(
       String name,
@@ -70,7 +72,9 @@ public sealed interface Feature {
       OptionalDouble fill,
       Optional<PiecewiseLinearEncoding> ramps,
       List<Double> gaps,
-      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared)
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean declared,
+      List<Double> range,
+      String unit)
       implements Feature {
 
     private static final int MAX_GAPS = 1000;
@@ -80,6 +84,20 @@ public sealed interface Feature {
      */
     public Number {
       gaps = gaps == null ? List.of() : List.copyOf(gaps);
+      range = range == null ? List.of() : List.copyOf(range);
+      unit = unit == null ? "" : unit;
+      checkArgument(
+          range.isEmpty()
+              || (range.size() == 2
+                  && range.getFirst() < range.getLast()
+                  && range.stream().allMatch(Double::isFinite)),
+          "The range of %s must be two ascending numbers.",
+          name);
+      checkArgument(
+          unit.length() <= DataSpec.MAX_NAME_CHARS
+              && unit.chars().noneMatch(Character::isISOControl),
+          "The unit of %s must be a short line of text.",
+          name);
       checkArgument(
           gaps.size() <= MAX_GAPS && gaps.stream().allMatch(Double::isFinite),
           "The gaps of %s must be at most %d numbers.",
@@ -103,7 +121,7 @@ public sealed interface Feature {
         double deviation,
         OptionalDouble fill,
         Optional<PiecewiseLinearEncoding> ramps) {
-      this(name, mean, deviation, fill, ramps, List.of(), false);
+      this(name, mean, deviation, fill, ramps, List.of(), false, List.of(), "");
     }
 
     /** A column that is one input. */
@@ -120,7 +138,9 @@ public sealed interface Feature {
         @JsonProperty("fill") OptionalDouble fill,
         @JsonProperty("ramps") PiecewiseLinearEncoding ramps,
         @JsonProperty("gaps") List<Double> gaps,
-        @JsonProperty("declared") boolean declared) {
+        @JsonProperty("declared") boolean declared,
+        @JsonProperty("range") List<Double> range,
+        @JsonProperty("unit") String unit) {
       return new Number(
           name,
           mean,
@@ -128,12 +148,14 @@ public sealed interface Feature {
           fill,
           Optional.ofNullable(ramps),
           gaps,
-          declared);
+          declared,
+          range,
+          unit);
     }
 
     /** Returns a copy with other ramps; without any, the column is one input. */
     public Number with(Optional<PiecewiseLinearEncoding> other) {
-      return new Number(name, mean, deviation, fill, other, gaps, declared);
+      return new Number(name, mean, deviation, fill, other, gaps, declared, range, unit);
     }
 
     /**
@@ -149,12 +171,35 @@ public sealed interface Feature {
           OptionalDouble.empty(),
           Optional.of(PiecewiseLinearEncoding.even(low, high)),
           List.of(),
-          true);
+          true,
+          List.of(low, high),
+          "");
+    }
+
+    /** Returns a copy with another unit. */
+    public Number in(String other) {
+      return new Number(name, mean, deviation, fill, ramps, gaps, declared, range, other);
+    }
+
+    /** Returns a copy with the gaps, the range and the unit that a schema has stated. */
+    public Number describedAs(Number stated) {
+      return new Number(
+          name, mean, deviation, fill, ramps, stated.gaps, declared, stated.range, stated.unit);
+    }
+
+    /** Whether its knots come from counted values, and not from its range alone. */
+    public boolean hasQuantiles() {
+      return ramps.isPresent()
+          && (range.isEmpty()
+              || !ramps
+                  .get()
+                  .knots()
+                  .equals(PiecewiseLinearEncoding.even(range.getFirst(), range.getLast()).knots()));
     }
 
     /** Returns a copy with other codes for missing values. */
     public Number withGaps(List<Double> codes) {
-      return new Number(name, mean, deviation, fill, ramps, codes, declared);
+      return new Number(name, mean, deviation, fill, ramps, codes, declared, range, unit);
     }
 
     /** What a cell means: NaN if it is one of the gaps. */
@@ -174,7 +219,7 @@ public sealed interface Feature {
 
     @Override
     public Feature unscaled() {
-      return new Number(name, 0, 1, OptionalDouble.of(filling())).withGaps(gaps);
+      return new Number(name, 0, 1, OptionalDouble.of(filling())).describedAs(this);
     }
 
     /** Whether mean and deviation say something about the column. */

@@ -31,6 +31,11 @@ public record Target(double mean, double deviation, String unit) {
     return new Target((low + high) / 2, (high - low) / 4, "");
   }
 
+  /** Returns a copy with another unit. */
+  public Target in(String other) {
+    return new Target(mean, deviation, other);
+  }
+
   float scaled(double number) {
     return (float) ((number - mean) / deviation);
   }

@@ -82,7 +82,9 @@ public final class LogData {
                               r.getMarksMissing(),
                               r.getLinear())),
               column.getGaps(),
-              column.getDeclared());
+              column.getDeclared(),
+              column.getRange(),
+              column.getUnit());
       case CATEGORY ->
           new Feature.Category(
               column.getName(), column.getValues(), column.getGapWords(), column.getDeclared());
@@ -118,6 +120,8 @@ public final class LogData {
           log.setKind(ColumnKind.NUMBER)
               .setGaps(number.gaps())
               .setDeclared(number.declared())
+              .setRange(number.range())
+              .setUnit(number.unit())
               .setMean(number.mean())
               .setDeviation(number.deviation())
               .setFill(number.fill().isPresent() ? number.filling() : null)

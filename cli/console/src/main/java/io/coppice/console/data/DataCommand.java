@@ -8,6 +8,8 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.data.table.OptionFiles;
+import io.coppice.data.table.SchemaFile;
 import io.coppice.data.table.SchemaInference;
 import io.coppice.data.table.TableOptions;
 import io.coppice.planner.DataDefaults;
@@ -62,6 +64,9 @@ public final class DataCommand {
               path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out, err);
         } else if (file == null) {
           report.print(Datasets.parts(path, chosen));
+        } else if (OptionFiles.isSchema(file)) {
+          SchemaFile schema = SchemaFile.read(file, Optional.empty());
+          report.printFit(Datasets.open(path, Split.TRAIN, chosen), schema, file);
         } else {
           report.printFit(Datasets.open(path, Split.TRAIN, chosen), run(), file);
         }

@@ -17,7 +17,9 @@ import io.coppice.data.Notes;
 import io.coppice.data.Proposal;
 import io.coppice.data.image.Images;
 import io.coppice.data.source.Datasets;
+import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.LabelLeaks;
+import io.coppice.data.table.SchemaFile;
 import io.coppice.data.table.SchemaSkew;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.onnx.MobileNet;
@@ -98,18 +100,42 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
   public void printFit(Dataset data, RunDefinition run, Path file) {
     Dataset fitted = run.preprocess(data);
     out.printf("%s fits %s.%n", path, file);
-    printSummary(fitted, run.dataSpec(), Optional.empty());
-    if (isVerbose) {
-      printLabels(fitted, run.dataSpec());
-    }
     finish(
-        Stream.of(
-                fitted.notes().stream().filter(note -> !SchemaSkew.isSummary(note)),
-                SchemaSkew.unknownWords(data, run.dataSpec()).stream(),
-                LabelLeaks.in(data, run.dataSpec()).stream(),
-                ifFew(fitted.people(), fitted))
-            .flatMap(notes -> notes),
+        describeFit(data, fitted, run.dataSpec()),
         "Start your agent with:%n  export COPPICE_AGENT_DATA=%s".formatted(Shell.quoted(path)));
+  }
+
+  /** Prints how a table fits a schema from somebody else, and how to take part. */
+  public void printFit(Dataset data, SchemaFile schema, Path file) {
+    DataSpec spec = schema.spec();
+    Dataset fitted = schema.preprocess(data).noting(SchemaSkew.ofTarget(data, spec));
+    out.printf("%s has the columns and the label of %s.%n", path, file);
+    Stream<Diagnostic> questions =
+        new ExpectedSchema(data)
+            .differences(spec, false).stream()
+                .map(
+                    difference ->
+                        Diagnostic.warning(
+                            "needs-consent",
+                            "A run from this schema needs your consent. " + difference.sentence()));
+    finish(
+        Stream.concat(describeFit(data, fitted, spec), questions),
+        "To take part:%n  %s join INVITATION --data %s"
+            .formatted(Shell.coppice(), Shell.quoted(path)));
+  }
+
+  /** Prints the summary, and returns the notes. */
+  private Stream<Diagnostic> describeFit(Dataset data, Dataset fitted, DataSpec spec) {
+    printSummary(fitted, spec, Optional.empty());
+    if (isVerbose) {
+      printLabels(fitted, spec);
+    }
+    return Stream.of(
+            fitted.notes().stream().filter(note -> !SchemaSkew.isSummary(note)),
+            SchemaSkew.unknownWords(data, spec).stream(),
+            LabelLeaks.in(data, spec).stream(),
+            ifFew(fitted.people(), fitted))
+        .flatMap(notes -> notes);
   }
 
   private void printSummary(Dataset data, DataSpec spec, Optional<String> testData) {
@@ -137,6 +163,9 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
             ? "samples of %d x %d x %d values"
                 .formatted(data.channels(), data.height(), data.width())
             : count(columns.size(), "column") + ": " + Figures.brief(columns, WIDTH));
+    if (!SchemaSkew.units(spec).isEmpty()) {
+      facts.put("units", String.join(", ", SchemaSkew.units(spec)));
+    }
     data.personColumn().ifPresent(column -> facts.put("people", "identified by " + column));
     testData.ifPresent(how -> facts.put("test data", how));
     facts.forEach((name, value) -> out.printf("  %-11s%s%n", name, PlainText.line(value)));

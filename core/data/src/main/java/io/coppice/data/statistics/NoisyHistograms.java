@@ -12,6 +12,7 @@ import io.coppice.data.Notes;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.Proposal;
 import io.coppice.data.Target;
+import io.coppice.data.table.SchemaSkew;
 import io.coppice.data.table.ValueGroup;
 import io.coppice.engine.nn.Shape;
 import java.util.ArrayList;
@@ -110,7 +111,7 @@ public final class NoisyHistograms {
         first += columns.getLast().length();
         unscaled.add(
             new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING))
-                .withGaps(number.gaps()));
+                .describedAs(number));
       } else {
         unscaled.add(column);
       }
@@ -190,7 +191,9 @@ public final class NoisyHistograms {
     if (table.width() > 1) {
       throw new DataFormatException("The run counts single rows, but these samples are windows.");
     }
-    return table.preprocessByRecord(raw, new Shape(raw.inputs(), 1, 1));
+    return table
+        .preprocessByRecord(raw, new Shape(raw.inputs(), 1, 1))
+        .noting(SchemaSkew.ofTarget(table, asked));
   }
 
   /** What the {@linkplain #preprocess preprocessed} rows of one person add to the sum. */
@@ -315,14 +318,14 @@ public final class NoisyHistograms {
                     mostRamps, values, missing > 3 * spread ? (long) missing : 0)
                 .or(asked::ramps)
                 .map(own -> own.withLinear(asked.ramps().orElseThrow().linear())))
-        .withGaps(asked.gaps());
+        .describedAs(asked);
   }
 
   private Target target(Moments scaled) {
     Target own = asked.target().orElseThrow();
     double mean = own.mean() + own.deviation() * scaled.mean();
     double deviation = own.deviation() * scaled.deviation();
-    return Moments.target(new double[] {mean - deviation, mean + deviation});
+    return Moments.target(new double[] {mean - deviation, mean + deviation}).in(own.unit());
   }
 
   /** Raises tiny shares, because a heavy class lowers what people of all other classes add. */

@@ -55,7 +55,7 @@ public record StatisticsQuery(DataSpec spec) {
       Optional<Feature> used =
           proposed.columns().stream().filter(c -> c.name().equals(name)).findAny();
       if (used.orElse(null) instanceof Feature.Number number) {
-        columns.add(new Feature.Number(name, 0, 1, OptionalDouble.empty()).withGaps(number.gaps()));
+        columns.add(new Feature.Number(name, 0, 1, OptionalDouble.empty()).describedAs(number));
       } else if (used.orElse(null) instanceof Feature.Category category) {
         columns.add(
             table.size() == 0
@@ -70,7 +70,7 @@ public record StatisticsQuery(DataSpec spec) {
         DataSpec.ofColumns(proposed.label(), columns, ignored).withLabelGaps(proposed.labelGaps());
     return new StatisticsQuery(
         proposed.target().isPresent()
-            ? asked.predicting(new Target(0, 1, ""))
+            ? asked.predicting(new Target(0, 1, proposed.target().get().unit()))
             : asked.with(proposed.classes(), List.of()));
   }
 

@@ -106,7 +106,10 @@ public record TableStatistics(
         switch (label) {
           case Distribution.Numbers numbers ->
               spec.predicting(
-                  new Target(numbers.moments().mean(), numbers.moments().deviation(), ""));
+                  new Target(
+                      numbers.moments().mean(),
+                      numbers.moments().deviation(),
+                      asked.target().map(Target::unit).orElse("")));
           case Distribution.Words words -> withClasses(spec, words, notes);
         };
     return new Proposal(labelled, notes.list());
@@ -163,18 +166,20 @@ public record TableStatistics(
               categories(words).sorted(Labels.BY_NUMBER_OR_NAME).toList(),
               question instanceof Feature.Category category ? category.gaps() : List.of(),
               false);
-      case Distribution.Numbers numbers ->
-          new Feature.Number(
-                  numbers.name(),
-                  numbers.moments().mean(),
-                  numbers.moments().deviation(),
-                  OptionalDouble.empty(),
-                  PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns))
-              .withGaps(
-                  switch (question) {
-                    case Feature.Number number -> number.gaps();
-                    case Feature.Category category -> MissingValues.with(category.gaps()).codes();
-                  });
+      case Distribution.Numbers numbers -> {
+        Feature.Number counted =
+            new Feature.Number(
+                numbers.name(),
+                numbers.moments().mean(),
+                numbers.moments().deviation(),
+                OptionalDouble.empty(),
+                PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns));
+        yield switch (question) {
+          case Feature.Number number -> counted.describedAs(number);
+          case Feature.Category category ->
+              counted.withGaps(MissingValues.with(category.gaps()).codes());
+        };
+      }
     };
   }
 

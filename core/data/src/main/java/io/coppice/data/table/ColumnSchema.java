@@ -16,8 +16,10 @@ import java.util.stream.Stream;
  * @param range the lowest and the highest number, in the column's unit; empty if it is unknown
  * @param values the categories; empty if they are unknown
  * @param gaps cells that mean a missing value in this column
+ * @param unit of its numbers; empty if it is unknown
  */
-record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<String> gaps) {
+record ColumnSchema(
+    Kind kind, List<Double> range, List<String> values, List<String> gaps, String unit) {
 
   enum Kind {
     NUMBER(ColumnRole.VALUES),
@@ -51,6 +53,7 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
 
   ColumnSchema {
     checkArgument(range.isEmpty() || kind == Kind.NUMBER, "only a number has a range.");
+    checkArgument(unit.isEmpty() || !range.isEmpty(), "a unit needs a range.");
     checkArgument(values.isEmpty() || kind == Kind.CATEGORY, "only a category has values.");
     checkArgument(
         range.isEmpty()
@@ -87,6 +90,7 @@ record ColumnSchema(Kind kind, List<Double> range, List<String> values, List<Str
     String name = options.mapping().name(title);
     return kind == Kind.NUMBER
         ? Feature.Number.ofRange(name, range.getFirst(), range.getLast())
+            .in(unit)
             .withGaps(options.missingValues(title).codes())
         : new Feature.Category(
             name, categories(title, options).toList(), options.missingValues(title).listed(), true);

@@ -97,7 +97,8 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
             name ->
                 columns.putIfAbsent(
                     name,
-                    new ColumnSchema(ColumnSchema.Kind.CATEGORY, List.of(), List.of(), List.of())));
+                    new ColumnSchema(
+                        ColumnSchema.Kind.CATEGORY, List.of(), List.of(), List.of(), "")));
 
     List<Feature> features = new ArrayList<>();
     List<String> open = new ArrayList<>();
@@ -154,7 +155,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
   private void checkSame(String key, Function<TableOptions, ?> value, Table test) {
     if (!value.apply(options).equals(value.apply(test.options()))) {
       throw new DataFormatException(
-          "The schema has '%s: %s', so the test data need that line in %s.",
+          "The schema has '%s: %s', so these data need that line in %s.",
           key, value.apply(options), test.options().fileFor(test.file()));
     }
   }
@@ -162,7 +163,8 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
   private static DataSpec labelled(DataSpec spec, String title, TableOptions options) {
     ColumnSchema label = options.schema().column(title).orElseThrow();
     if (!label.range().isEmpty() && options.ranges().isEmpty()) {
-      return spec.predicting(Target.ofRange(label.range().getFirst(), label.range().getLast()));
+      return spec.predicting(
+          Target.ofRange(label.range().getFirst(), label.range().getLast()).in(label.unit()));
     }
     Stream<String> names =
         options.ranges().isEmpty()

@@ -6,16 +6,20 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.MissingValues;
 import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
+import io.coppice.data.Target;
 import java.util.Arrays;
 import java.util.IntSummaryStatistics;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /** Compares a partner's table with the columns of a run, to find other units and other words. */
@@ -36,6 +40,12 @@ public final class SchemaSkew {
 
   /** Data have left the knots if this share of them is outside by this share of the range. */
   private static final double BEYOND = 0.1;
+
+  /** The medians of pounds and kilograms, or of Fahrenheit and Celsius, differ by more. */
+  private static final double OTHER_MEDIAN = 1.5;
+
+  /** With fewer knots, the middle one is no median. */
+  private static final int MIN_KNOTS = 5;
 
   private static final String UNKNOWN = "many-unknown-categories";
 
@@ -95,6 +105,46 @@ public final class SchemaSkew {
     return notes.list();
   }
 
+  /** The columns of a run that have a unit, such as {@code weight in kg}. */
+  public static List<String> units(DataSpec run) {
+    Map<String, String> units = new LinkedHashMap<>();
+    for (Feature feature : run.columns()) {
+      units.put(feature.name(), feature instanceof Feature.Number number ? number.unit() : "");
+    }
+    run.target().ifPresent(target -> units.put(run.label().orElse("the label"), target.unit()));
+    units.values().removeIf(String::isEmpty);
+    return units.keySet().stream().map(name -> name + " in " + units.get(name)).toList();
+  }
+
+  /**
+   * Compares a number to predict with its range. Only a schema has that; statistics replace it.
+   *
+   * @param data as they were read
+   */
+  public static List<Diagnostic> ofTarget(Dataset data, DataSpec schema) {
+    Notes notes = new Notes();
+    Optional<Column> label =
+        TableSamples.of(data).flatMap(rows -> ClassColumn.byTitle(rows.table(), schema.label()));
+    if (label.isPresent()
+        && schema.target().isPresent()
+        && schema.columns().stream().allMatch(Feature::declared)) {
+      Target target = schema.target().get();
+      Feature.Number stated =
+          Feature.Number.ofRange(label.get().name(), target.number(-2), target.number(2))
+              .in(target.unit())
+              .withGaps(MissingValues.with(schema.labelGaps()).codes());
+      compareWithSchema(stated, numbers(label.get(), stated), notes);
+    }
+    return notes.list();
+  }
+
+  private static double[] numbers(Column column, Feature.Number run) {
+    return IntStream.range(0, column.size())
+        .mapToDouble(row -> run.value(column.number(row)))
+        .filter(cell -> !Double.isNaN(cell))
+        .toArray();
+  }
+
   static List<Diagnostic> of(Table table, List<Feature> columns) {
     Notes warnings = new Notes();
     for (Feature feature : columns) {
@@ -107,12 +157,16 @@ public final class SchemaSkew {
       }
       switch (feature) {
         case Feature.Number number -> {
-          compare(
-              number,
-              Arrays.stream(column.numbers(table.allRows()))
-                  .filter(cell -> !Float.isNaN(number.value((float) cell)))
-                  .toArray(),
-              warnings);
+          compare(number, numbers(column, number), warnings);
+          String unit = column.declared().map(ColumnSchema::unit).orElse("");
+          if (!unit.isEmpty()
+              && !number.unit().isEmpty()
+              && !unit.equalsIgnoreCase(number.unit())) {
+            warnings.warnItem(
+                "other-unit",
+                "Your data.yaml states other units than the run, and nothing is converted: %s.",
+                format("%s (%s here, %s in the run)", column.name(), unit, number.unit()));
+          }
           if (!table.mapping().isForNewRows()
               && column.missing() > 0
               && !number.gaps().containsAll(column.missingValues().codes())) {
@@ -136,6 +190,10 @@ public final class SchemaSkew {
           run.name());
       return;
     }
+    if (!run.range().isEmpty()) {
+      compareWithSchema(run, numbers, warnings);
+      return;
+    }
     // The run's figures leave out wild values, too.
     double[] usual =
         numbers.length < RareValueSuppression.MIN_COUNTED
@@ -156,6 +214,52 @@ public final class SchemaSkew {
               run.name(), Notation.plain(mean, 3), Notation.plain(run.mean(), 3)));
     } else {
       run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, warnings));
+    }
+  }
+
+  /**
+   * One partner with another unit shifts the run's mean, so that all would seem wrong. It shifts
+   * neither the schema's range, nor the median by much.
+   */
+  private static void compareWithSchema(Feature.Number run, double[] numbers, Notes warnings) {
+    double low = run.range().getFirst();
+    double high = run.range().getLast();
+    String unit = run.unit().isEmpty() ? "" : " " + run.unit();
+    long outside = Arrays.stream(numbers).filter(x -> x < (float) low || x > (float) high).count();
+    if (outside > BEYOND * numbers.length) {
+      warnings.warnItem(
+          "outside-schema-range",
+          "Many of your values are outside the schema's range, so check their unit and the codes for missing values: %s.",
+          format(
+              "%s (%,d of %,d outside %s to %s%s)",
+              run.name(),
+              outside,
+              numbers.length,
+              Notation.plain(low),
+              Notation.plain(high),
+              unit));
+      return;
+    }
+    if (!run.hasQuantiles() || numbers.length < RareValueSuppression.MIN_COUNTED) {
+      return;
+    }
+    List<Double> knots = run.ramps().orElseThrow().knots();
+    double median = knots.get(knots.size() / 2);
+    double[] sorted = Arrays.stream(numbers).sorted().toArray();
+    double own = sorted[sorted.length / 2];
+    int tail = sorted.length / 50;
+    if (knots.size() >= MIN_KNOTS
+        && (median < sorted[tail] || median > sorted[sorted.length - 1 - tail])
+        && Math.min(own, median) > 0
+        && Math.max(own / median, median / own) > OTHER_MEDIAN) {
+      warnings.warnItem(
+          "median-skew",
+          "These medians are far from those of all partners, so check your unit: %s.",
+          format(
+              "%s (%s here, about %s%s in the run)",
+              run.name(), Notation.plain(own, 3), Notation.plain(median, 2), unit));
+    } else {
+      compare(run.name(), knots, numbers, warnings);
     }
   }
 

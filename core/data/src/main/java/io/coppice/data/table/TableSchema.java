@@ -29,7 +29,7 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
   static final TableSchema NONE = new TableSchema(Map.of(), false);
 
   private static final String FORM =
-      "write a column like 'age: {kind: number, range: [0, 120], gaps: [999]}' or 'sex: {kind: category, values: [f, m]}'.";
+      "write a column like 'age: {kind: number, range: [0, 120], unit: years, gaps: [999]}' or 'sex: {kind: category, values: [f, m]}'.";
 
   Optional<ColumnSchema> column(String title) {
     return Optional.ofNullable(columns.get(title));
@@ -95,7 +95,7 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
     } else {
       for (NodeTuple part : entries(node)) {
         String key = text(part.getKeyNode());
-        checkArgument(key.matches("kind|range|values|gaps") && !parts.containsKey(key), FORM);
+        checkArgument(key.matches("kind|range|values|gaps|unit") && !parts.containsKey(key), FORM);
         parts.put(key, texts(part.getValueNode()));
       }
     }
@@ -103,7 +103,8 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
         ColumnSchema.Kind.named(String.join(" ", parts.getOrDefault("kind", List.of()))),
         parts.getOrDefault("range", List.of()).stream().map(Notation.POINT::exact).toList(),
         categories(parts.getOrDefault("values", List.of())),
-        parts.getOrDefault("gaps", List.of()));
+        parts.getOrDefault("gaps", List.of()),
+        String.join(" ", parts.getOrDefault("unit", List.of())));
   }
 
   private static List<String> categories(List<String> words) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -432,5 +433,53 @@ schema:
     assertThat(histograms.read(total, 10.0 * NoisyHistograms.PERSON, 2).contradictions())
         .hasSize(why.isEmpty() ? 0 : 1)
         .allMatch(sentence -> sentence.contains(why));
+  }
+
+  /** The third clinic multiplies its values, so that they leave the range or stay inside it. */
+  @ParameterizedTest
+  @CsvSource({
+    "88, 300, outside-schema-range",
+    "88, 20000, median-skew",
+    "2.2, 300, median-skew",
+    "0.001, 300, median-skew"
+  })
+  void onlyThePartnerWithAnotherUnitIsWarned(double factor, int high, String code)
+      throws IOException {
+    DataSpec schema =
+        operators(
+                "schema: {weight: {kind: number, range: [0, %d], unit: kg}, label: {kind: category, values: [no, yes]}}"
+                    .formatted(high))
+            .spec();
+    Dataset usual = table("weight", 1500, _ -> random.nextGaussian(78, 14));
+    Dataset other = table("weight", 1500, _ -> factor * random.nextGaussian(78, 14));
+    List<Dataset> clinics = List.of(usual, usual, other);
+    NoisyHistograms histograms = new NoisyHistograms(schema);
+    long[] total = new long[histograms.length()];
+    for (Dataset clinic : clinics) {
+      long[] mean = histograms.ofPerson(histograms.preprocess(clinic));
+      Arrays.setAll(total, i -> total[i] + 1500 * mean[i]);
+    }
+
+    for (Proposal found :
+        List.of(
+            histograms.read(total, 10.0 * NoisyHistograms.PERSON, 2).proposal(),
+            StatisticsQuery.of(usual, schema).ask(clinics, true).proposal())) {
+      DataSpec run = DataSpec.read(found.spec().toJson());
+      assertThat(SchemaSkew.units(run)).containsExactly("weight in kg");
+      assertThat(usual.preprocess(run).notes()).noneMatch(Diagnostic::isWarning);
+      assertThat(other.preprocess(run).notes()).map(Diagnostic::code).contains(code);
+    }
+  }
+
+  @Test
+  void theStatisticsWarnAPartnerWhoseLabelHasAnotherUnit() throws IOException {
+    NoisyHistograms histograms =
+        new NoisyHistograms(
+            operators(
+                    "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: number, range: [0, 9], unit: EUR}}")
+                .spec());
+    assertThat(histograms.preprocess(table("x,y", 100, i -> i + ".5," + (100 + i))).notes())
+        .flatMap(Diagnostic::items)
+        .contains("x (91 of 100 outside 0 to 9)", "y (100 of 100 outside 0 to 9 EUR)");
   }
 }
