@@ -177,6 +177,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     data.setShares(List.of());
     data.setIgnored(List.of());
     data.setTargetUnit("");
+    data.setInterval(null);
     for (DataColumn column : data.getColumns()) {
       column.setRange(List.of());
       column.setUnit("");

@@ -47,6 +47,8 @@ import java.util.stream.IntStream;
  * @param pictures their size, colours and proportions; empty for the usual ones
  * @param target the number to predict; empty for a class
  * @param labelGaps cells of the label that mean a missing value; their rows are skipped
+ * @param interval the time between two rows of a window: seconds for dates, else in the unit of the
+ *     time column. Empty if it is unknown or irregular
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record DataSpec(
@@ -60,7 +62,8 @@ public record DataSpec(
     @JsonProperty("left-out") Double leftOut,
     Optional<ImageFormat> pictures,
     Optional<Target> target,
-    @JsonProperty("label-gaps") List<String> labelGaps) {
+    @JsonProperty("label-gaps") List<String> labelGaps,
+    Optional<Double> interval) {
 
   /** Usual limit for the share of unusable samples. */
   public static final double DEFAULT_LEFT_OUT = 0.05;
@@ -90,6 +93,10 @@ public record DataSpec(
     deviations = copy(deviations);
     pictures = Objects.requireNonNullElse(pictures, Optional.empty());
     target = Objects.requireNonNullElse(target, Optional.empty());
+    interval = Objects.requireNonNullElse(interval, Optional.empty());
+    checkArgument(
+        interval.stream().allMatch(time -> time > 0 && Double.isFinite(time)),
+        "The interval must be a number above 0.");
     leftOut = leftOut == null ? DEFAULT_LEFT_OUT : leftOut;
     checkNames("class", classes);
     checkNames("column", columns.stream().map(Feature::name).toList());
@@ -117,6 +124,34 @@ public record DataSpec(
         "The means are %s and the deviations %s; all must be finite, and no deviation 0.",
         means,
         deviations);
+  }
+
+  /** For data without an interval. */
+  public DataSpec(
+      Optional<String> label,
+      List<String> classes,
+      List<Double> shares,
+      List<Feature> columns,
+      List<String> ignored,
+      List<Double> means,
+      List<Double> deviations,
+      Double leftOut,
+      Optional<ImageFormat> pictures,
+      Optional<Target> target,
+      List<String> labelGaps) {
+    this(
+        label,
+        classes,
+        shares,
+        columns,
+        ignored,
+        means,
+        deviations,
+        leftOut,
+        pictures,
+        target,
+        labelGaps,
+        Optional.empty());
   }
 
   private static <T> List<T> copy(List<T> list) {
@@ -270,6 +305,11 @@ public record DataSpec(
     return edited(copy -> copy.labelGaps = codes);
   }
 
+  /** Returns a copy with another time between the rows of a window. */
+  public DataSpec withInterval(Optional<Double> time) {
+    return edited(copy -> copy.interval = time);
+  }
+
   public DataSpec withColumns(List<Feature> other) {
     return edited(copy -> copy.columns = other);
   }
@@ -307,6 +347,7 @@ public record DataSpec(
     Optional<ImageFormat> pictures = pictures();
     Optional<Target> target = target();
     List<String> labelGaps = labelGaps();
+    Optional<Double> interval = interval();
   }
 
   private DataSpec edited(Consumer<Copy> edit) {
@@ -323,7 +364,8 @@ public record DataSpec(
         leftOut,
         copy.pictures,
         copy.target,
-        copy.labelGaps);
+        copy.labelGaps,
+        copy.interval);
   }
 
   /** Whether the classes are numbers from 0, which need no names. */

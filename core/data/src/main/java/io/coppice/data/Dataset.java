@@ -609,7 +609,7 @@ public final class Dataset {
   private Dataset prepare(DataSpec spec) {
     checkColumns(spec);
     Notes warnings = new Notes();
-    Samples prepared = samples.asInputs(spec.columns(), warnings);
+    Samples prepared = samples.asInputs(spec, warnings);
     int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
     if (!spec.scaling().isNone()) {
       if (spec.means().size() != channels) {

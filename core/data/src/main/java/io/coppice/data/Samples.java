@@ -101,7 +101,7 @@ public interface Samples {
    * @param warnings takes what seems not to fit the run
    * @throws DataFormatException if a column is missing
    */
-  default Samples asInputs(List<Feature> columns, Notes warnings) {
+  default Samples asInputs(DataSpec spec, Notes warnings) {
     return this;
   }
 

@@ -58,7 +58,8 @@ public final class LogData {
         Optional.of(images).filter(format -> !format.equals(ImageFormat.DEFAULT)),
         Optional.ofNullable(data.getTargetMean())
             .map(mean -> new Target(mean, data.getTargetDeviation(), data.getTargetUnit())),
-        data.getLabelGaps());
+        data.getLabelGaps(),
+        Optional.ofNullable(data.getInterval()));
   }
 
   /** A column of a definition. */
@@ -97,6 +98,7 @@ public final class LogData {
     return DataDefinition.newBuilder()
         .setLabel(spec.label().orElse(""))
         .setLabelGaps(spec.labelGaps())
+        .setInterval(spec.interval().orElse(null))
         .setClasses(spec.classes())
         .setShares(spec.shares())
         .setColumns(spec.columns().stream().map(LogData::write).toList())

@@ -358,7 +358,12 @@ public final class RunStarter {
   /** Reads a schema, and checks that any test data fit it. */
   private Facts.Data read(SchemaFile schema, List<Diagnostic> notes) {
     DataSpec spec = schema.spec();
-
+    if (schema.options().window() > 1 && spec.interval().isEmpty()) {
+      notes.add(
+          Diagnostic.warning(
+              "no-interval",
+              "The schema has windows but no 'interval: SECONDS', so nobody is warned of another sampling rate."));
+    }
     options
         .data()
         .ifPresent(

@@ -67,7 +67,9 @@ public record StatisticsQuery(DataSpec spec) {
       }
     }
     DataSpec asked =
-        DataSpec.ofColumns(proposed.label(), columns, ignored).withLabelGaps(proposed.labelGaps());
+        DataSpec.ofColumns(proposed.label(), columns, ignored)
+            .withLabelGaps(proposed.labelGaps())
+            .withInterval(proposed.interval());
     return new StatisticsQuery(
         proposed.target().isPresent()
             ? asked.predicting(new Target(0, 1, proposed.target().get().unit()))

@@ -101,7 +101,9 @@ public record TableStatistics(
         DataSpec.listed(others));
     List<Feature> features = useful.stream().map(column -> feature(column, useful.size())).toList();
     DataSpec spec =
-        DataSpec.ofColumns(asked.label(), features, ignored).withLabelGaps(asked.labelGaps());
+        DataSpec.ofColumns(asked.label(), features, ignored)
+            .withLabelGaps(asked.labelGaps())
+            .withInterval(asked.interval());
     DataSpec labelled =
         switch (label) {
           case Distribution.Numbers numbers ->

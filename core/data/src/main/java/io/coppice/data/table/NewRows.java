@@ -101,7 +101,13 @@ public final class NewRows {
 
   /** Why the prediction for a sample deserves less trust. */
   public List<Diagnostic> warnings(int sample) {
-    return encoder.warnings(rows(sample));
+    List<Diagnostic> found = new ArrayList<>(encoder.warnings(rows(sample)));
+    if (model.interval().filter(time -> SamplingRate.differs(samples, sample, time)).isPresent()) {
+      found.add(
+          Diagnostic.warning(
+              SamplingRate.CODE, "has another sampling rate than the training data"));
+    }
+    return found;
   }
 
   /** Sentences on columns whose mean has drifted, and on those that cannot be copied. */

@@ -29,7 +29,7 @@ public final class OptionFiles {
   private static final Set<String> KEYS =
       Stream.concat(
               Stream.of(TableOptions.class.getRecordComponents()).map(RecordComponent::getName),
-              Stream.of("columns", "words", "classes", "missing"))
+              Stream.of("columns", "words", "classes", "missing", "interval"))
           .collect(Collectors.toSet());
 
   private OptionFiles() {}

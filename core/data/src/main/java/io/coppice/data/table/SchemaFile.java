@@ -116,7 +116,8 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
     DataSpec spec =
         labelled(
             DataSpec.ofColumns(Optional.of(options.mapping().name(label)), features, open)
-                .withLabelGaps(options.missingValues(label).listed()),
+                .withLabelGaps(options.missingValues(label).listed())
+                .withInterval(options.schema().interval()),
             label,
             options);
 

@@ -86,6 +86,12 @@ public final class SchemaInference {
                   ? "  # check: is this the column to predict?\n"
                   : "\n");
     }
+    proposed
+        .interval()
+        .filter(_ -> options.schema().interval().isEmpty())
+        .ifPresent(
+            time ->
+                lines.append("interval: " + Notation.plain(time, 3) + "  # between two rows\n"));
     return lines
         + formatLine("encoding", options.encoding(), FileFormat::encoding)
         + formatLine("separator", options.separator(), format -> quoted(format.separator()))

@@ -358,7 +358,7 @@ public record TableOptions(
         ? format(
             "There is no option %s; choose from label, ignore, together, identifier, keep, window,"
                 + " stride, gaps, predict, ranges, encoding, separator, decimal, header, columns,"
-                + " words, classes, missing, schema, origin.",
+                + " words, classes, missing, schema, origin, interval.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
   }

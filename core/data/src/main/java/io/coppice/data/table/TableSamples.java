@@ -273,9 +273,10 @@ public record TableSamples(
   }
 
   @Override
-  public Samples asInputs(List<Feature> columns, Notes warnings) {
-    Samples inputs = TableInputs.of(this, columns);
-    SchemaSkew.of(table, columns).forEach(warnings::add);
+  public Samples asInputs(DataSpec spec, Notes warnings) {
+    Samples inputs = TableInputs.of(this, spec.columns());
+    SchemaSkew.of(table, spec.columns()).forEach(warnings::add);
+    spec.interval().ifPresent(interval -> SamplingRate.compare(this, interval, warnings));
     return inputs;
   }
 
@@ -284,6 +285,7 @@ public record TableSamples(
     Dataset labelled = data.labelled();
     return new TableReview(this, labelled, data.grouping(), notes)
         .propose()
+        .withInterval(table.options().schema().interval().or(() -> SamplingRate.usual(this)))
         .with(names, labelled.shares(names));
   }
 

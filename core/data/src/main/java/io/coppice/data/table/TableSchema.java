@@ -18,15 +18,17 @@ import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 
 /**
- * The keys {@code schema} and {@code origin} of {@value TableOptions#FILE}. Nothing that they state
- * is guessed.
+ * The keys {@code schema}, {@code origin} and {@code interval} of {@value TableOptions#FILE}.
+ * Nothing that they state is guessed.
  *
  * @param columns by their title in the file, in the order of a model's inputs
  * @param isFromRows whether ranges and categories were taken from real rows
+ * @param interval as in {@link io.coppice.data.DataSpec}
  */
-record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
+record TableSchema(
+    Map<String, ColumnSchema> columns, boolean isFromRows, Optional<Double> interval) {
 
-  static final TableSchema NONE = new TableSchema(Map.of(), false);
+  static final TableSchema NONE = new TableSchema(Map.of(), false, Optional.empty());
 
   private static final String FORM =
       "write a column like 'age: {kind: number, range: [0, 120], unit: years, gaps: [999]}' or 'sex: {kind: category, values: [f, m]}'.";
@@ -42,10 +44,13 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
   static TableSchema takeFrom(MappingNode document, Path file) {
     Map<String, ColumnSchema> columns = new LinkedHashMap<>();
     boolean isFromRows = false;
+    Optional<Double> interval = Optional.empty();
     for (NodeTuple entry : List.copyOf(document.getValue())) {
       String key = entry.getKeyNode() instanceof ScalarNode name ? name.getValue() : "";
       if (key.equals("origin")) {
         isFromRows |= read(file, entry, TableSchema::namesRows);
+      } else if (key.equals("interval")) {
+        interval = Optional.of(read(file, entry, TableSchema::parseInterval));
       } else if (key.equals("schema")) {
         for (NodeTuple line : read(file, entry, TableSchema::entries)) {
           String title = read(file, line, _ -> newTitle(line, columns));
@@ -56,7 +61,7 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
       }
       document.getValue().remove(entry);
     }
-    return new TableSchema(columns, isFromRows);
+    return new TableSchema(columns, isFromRows, interval);
   }
 
   /** Parses the value of an entry, and adds its place to a mistake. */
@@ -80,6 +85,14 @@ record TableSchema(Map<String, ColumnSchema> columns, boolean isFromRows) {
         origin instanceof ScalarNode word && word.getValue().matches("rows|public"),
         "it must be rows or public.");
     return text(origin).equals("rows");
+  }
+
+  private static double parseInterval(Node node) {
+    double time = node instanceof ScalarNode word ? Notation.POINT.exact(word.getValue()) : 0;
+    checkArgument(
+        time > 0 && Double.isFinite(time),
+        "it must be the seconds between two rows, such as 0.01.");
+    return time;
   }
 
   private static String newTitle(NodeTuple line, Map<String, ColumnSchema> known) {

@@ -54,6 +54,8 @@ public final class DataSettings {
           "a list of names",
           "none",
           "Columns of a table that no agent uses; only for people");
+  public static final Setting<String> INTERVAL =
+      of("data.interval", "a number above 0", "unknown", "Time between a window's rows");
   public static final Setting<String> LEFT_OUT =
       of(
               "data.left-out",
@@ -120,6 +122,7 @@ public final class DataSettings {
           SHARES,
           COLUMNS,
           IGNORED,
+          INTERVAL,
           LEFT_OUT,
           PICTURE_SIZE,
           PICTURE_COLOURS,
