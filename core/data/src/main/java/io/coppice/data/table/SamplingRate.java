@@ -67,16 +67,19 @@ final class SamplingRate {
         .toArray();
   }
 
-  /** NaN without times, or if they are too coarse to tell the rows apart. */
+  /** NaN if it is unknown, or if the times are too coarse to tell the rows apart. */
   private static double interval(TableSamples samples, int sample) {
+    if (samples.length() == 1) {
+      return Double.NaN;
+    }
+    if (samples.table().time().isEmpty()) {
+      return samples.table().options().schema().interval().orElse(Double.NaN);
+    }
+    double[] times = samples.table().time().get().times();
     int first = samples.starts()[sample];
     int last = samples.lastRow(sample);
-    return samples
-        .table()
-        .time()
-        .map(TimeColumn::times)
-        .filter(times -> IntStream.range(first, last).allMatch(row -> times[row] < times[row + 1]))
-        .map(times -> (times[last] - times[first]) / (last - first))
-        .orElse(Double.NaN);
+    return IntStream.range(first, last).allMatch(row -> times[row] < times[row + 1])
+        ? (times[last] - times[first]) / (last - first)
+        : Double.NaN;
   }
 }
