@@ -419,7 +419,7 @@ public final class RunStarter {
       return;
     }
     throw UserError.failed(
-        "Run %s stops before training spends its privacy budget, because the noisy statistics contradict %s:%n  %s%nCorrect that, and start again. To train with these statistics anyway, repeat the command with --accept-mismatch and the id in '--run %1$s'.",
+        "Run %s stops before training spends its privacy budget, because the noisy statistics contradict %s:%n  %s%nCorrect that, and start a run with another id. To train with these statistics anyway, repeat the command with '--run %1$s --accept-mismatch'.",
         id,
         options.schema().orElseThrow(),
         String.join(System.lineSeparator() + "  ", contradictions));

@@ -27,6 +27,38 @@ class SchemaTest extends CoalitionStory {
   }
 
   @Test
+  void aMistakeInTheSchemaStopsARunAndSoDoesAWithdrawal() throws IOException {
+    startHost();
+    found("age,icd9,label", SchemaTest::patients, "north", "east", "west");
+    Path schema =
+        Files.writeString(
+            operator.file("schema.yaml"),
+            """
+            origin: public
+            schema:
+              age: {kind: number, range: [0, 120], unit: years}
+              label: {kind: category, values: [home, readmited]}
+            """);
+    String typed =
+        "run start --run stay-1 --epsilon 7 --rounds 10 --schema %s --coalition %s"
+            .formatted(schema, operator.file("coalition"));
+    CommandRun stopped = attempt(typed);
+    assertThat(stopped.exitCode()).isOne();
+    assertThat(stopped.err()).contains("stops before training", "class readmited");
+
+    Machine north = joins.keySet().iterator().next();
+    joins.get(north).await("It expects age in years");
+    north.run("join", "--withdraw");
+    joins.get(north).await("no run uses your data any more");
+    assertThat(command(typed, "--accept-mismatch")).doesNotContain("statistics-2");
+    joins.get(north).await("You stay out of run stay-1: you have withdrawn");
+    assertThat(status("stay-1").get("closedRounds").asInt()).isZero();
+
+    north.start("join").answer("yes");
+    awaitEnd("stay-1");
+  }
+
+  @Test
   void partnersReachAScoredModelWithNoise() throws IOException {
     startHost();
     found("age,icd9,label", SchemaTest::patients, "north", "east", "west");
