@@ -30,6 +30,7 @@ class NamedRunsTest {
             null,
             null,
             null,
+            null,
             null);
     return RunDefinition.of(
         RunPlanner.statistics(

@@ -185,6 +185,7 @@ class FixedAnswersTest {
             null,
             null,
             null,
+            null,
             null);
     return RunDefinition.of(
         RunPlanner.statistics(

@@ -126,34 +126,6 @@ public record DataSpec(
         deviations);
   }
 
-  /** For data without an interval. */
-  public DataSpec(
-      Optional<String> label,
-      List<String> classes,
-      List<Double> shares,
-      List<Feature> columns,
-      List<String> ignored,
-      List<Double> means,
-      List<Double> deviations,
-      Double leftOut,
-      Optional<ImageFormat> pictures,
-      Optional<Target> target,
-      List<String> labelGaps) {
-    this(
-        label,
-        classes,
-        shares,
-        columns,
-        ignored,
-        means,
-        deviations,
-        leftOut,
-        pictures,
-        target,
-        labelGaps,
-        Optional.empty());
-  }
-
   private static <T> List<T> copy(List<T> list) {
     return list == null ? List.of() : List.copyOf(list);
   }
@@ -190,13 +162,15 @@ public record DataSpec(
   /** For a table, still without classes or a number to predict. */
   public static DataSpec ofColumns(
       Optional<String> label, List<Feature> columns, List<String> ignored) {
-    return new DataSpec(label, null, null, columns, ignored, null, null, null, null, null, null);
+    return new DataSpec(
+        label, null, null, columns, ignored, null, null, null, null, null, null, null);
   }
 
   /** For a table. */
   public static DataSpec ofTable(
       Optional<String> label, List<String> classes, List<Feature> columns) {
-    return new DataSpec(label, classes, null, columns, null, null, null, null, null, null, null);
+    return new DataSpec(
+        label, classes, null, columns, null, null, null, null, null, null, null, null);
   }
 
   /**

@@ -33,6 +33,7 @@ class DataSpecTest {
             0.2,
             Optional.of(new ImageFormat(List.of(64, 32), ImageFormat.Colours.GREY, null)),
             Optional.empty(),
+            null,
             null);
     assertThat(DataSpec.read(table.toJson())).isEqualTo(table);
     DataSpec price = DataSpec.ofClasses(List.of()).predicting(new Target(5, 2, "EUR"));

@@ -428,6 +428,7 @@ class OverridesTest {
                 0.05,
                 Optional.empty(),
                 Optional.empty(),
+                null,
                 null));
     assertThat(SettingsText.description(run).get("data"))
         .startsWith("predicts 'finding', classes no, yes, often");
@@ -470,7 +471,7 @@ class OverridesTest {
           classes: [a, b, b]                 | f:2:17: data: The class 'b' occurs twice; each needs its own name.
           means: [1, x]                      | f:2:15: data: means[2] must be a number.
           columns: [{name: a, kind: word}]   | f:2:17: data: columns[1] must have the kind number or category.
-          columns: [{name: a, kind: number, men: 1}] | data: There is no columns[1].men; choose from declared, deviation, fill, gaps, mean, name, ramps.
+          columns: [{name: a, kind: number, men: 1}] | data: There is no columns[1].men; choose from declared, deviation, fill, gaps, mean, name, ramps, range, unit.
           columns: [{name: a, kind: number}] | data.columns becomes 1 inputs of height 1, but model.input is [2, 1, 1]; leave model.input out.
           pictures: {fit: cut}               | f:2:24: data: pictures.fit must be one of crop, pad, stretch.
           """)

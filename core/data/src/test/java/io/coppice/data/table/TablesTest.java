@@ -116,6 +116,7 @@ class TablesTest {
             0.4,
             Optional.empty(),
             Optional.empty(),
+            null,
             null);
     Dataset data =
         read("age,size,work,label,ill\n50,1,home,x,yes\n?,,1.0,x,no\n30,2,field,x,yes\n1,1,1,x,so\n")

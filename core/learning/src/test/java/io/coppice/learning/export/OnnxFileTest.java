@@ -280,6 +280,7 @@ class OnnxFileTest {
             0.05,
             Optional.empty(),
             Optional.empty(),
+            null,
             null);
     Dataset inputs = Datasets.open(table, Split.TRAIN).preprocess(data);
     TrainedModel plain = TestModels.of(new Architecture("mlp", data.inputs(), 1, window, 2), 3);
