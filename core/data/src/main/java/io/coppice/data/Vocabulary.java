@@ -24,6 +24,10 @@ public final class Vocabulary {
       exact.putIfAbsent(word, i);
       folded.putIfAbsent(folded(word), i);
     }
+    if (folded.containsKey("true") && folded.containsKey("false")) { // as PostgreSQL writes them
+      folded.putIfAbsent("t", folded.get("true"));
+      folded.putIfAbsent("f", folded.get("false"));
+    }
   }
 
   /** Equal for all spellings of a word. The genotypes AA, Aa and aa stay three words. */
@@ -43,7 +47,7 @@ public final class Vocabulary {
 
   /** The words and their usual spellings, for runtimes that can only compare exactly. */
   public List<String> spellings() {
-    return exact.keySet().stream()
+    return Stream.concat(exact.keySet().stream(), Stream.of("t", "f").filter(this::contains))
         .flatMap(
             word ->
                 Stream.of(

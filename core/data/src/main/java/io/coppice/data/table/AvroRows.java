@@ -9,10 +9,12 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -143,20 +145,41 @@ public final class AvroRows {
 
   /** A deserializer may have converted the value already. */
   private static Object converted(Schema type, Object value) {
+    if (value instanceof Number number && type.getProp("connect.name") instanceof String name) {
+      Optional<String> time = ConnectEnvelope.time(name, number.longValue());
+      if (time.isPresent()) {
+        return time.get();
+      }
+    }
     Conversion<?> conversion = TYPES.getConversionFor(type.getLogicalType());
     return conversion == null || value == null || conversion.getConvertedType().isInstance(value)
         ? value
         : Conversions.convertToLogicalType(value, type, type.getLogicalType(), conversion);
   }
 
-  private static Object cell(Object value) {
+  /** A single Avro value, as {@link #cells} has it. */
+  public static Object cell(Object value) {
     return switch (value) {
       case null -> null;
+      // A double would turn two long identifiers into one.
+      case BigDecimal id when id.scale() == 0 && id.precision() > 15 -> id.toBigInteger();
       case BigDecimal number -> number.doubleValue();
       case Number _, Boolean _ -> value;
-      case ByteBuffer bytes -> StandardCharsets.UTF_8.decode(bytes.duplicate()).toString();
-      case GenericFixed fixed -> new String(fixed.bytes(), StandardCharsets.UTF_8);
+      case ByteBuffer bytes -> {
+        byte[] copy = new byte[bytes.remaining()];
+        bytes.duplicate().get(copy);
+        yield text(copy);
+      }
+      case GenericFixed fixed -> text(fixed.bytes());
       default -> value.toString();
     };
+  }
+
+  /** Bytes as text in UTF-8, or else in hexadecimal, so that binary identifiers stay apart. */
+  public static String text(byte[] bytes) {
+    String text = new String(bytes, StandardCharsets.UTF_8);
+    return text.chars().anyMatch(c -> c == '\uFFFD' || c < '\t')
+        ? "0x" + HexFormat.of().formatHex(bytes)
+        : text;
   }
 }

@@ -12,7 +12,19 @@ import java.util.regex.Pattern;
  * Training refuses such a log instead of replaying it. The files tell neither the primary key nor
  * whether the log is complete, and a wrong guess would train on people who were erased.
  */
-final class ChangeLog {
+public final class ChangeLog {
+
+  /** What a record does to its table. One without markers inserts a row. */
+  public enum Change {
+    INSERT,
+    UPDATE,
+    DELETE,
+    TRUNCATE;
+
+    public boolean erases() {
+      return this == DELETE || this == TRUNCATE;
+    }
+  }
 
   /** Columns that Debezium, Delta Lake, SQL Server and Snowflake add to a change. */
   private static final Predicate<String> MARKER =
@@ -28,6 +40,11 @@ final class ChangeLog {
       oneOf("[cr]|\\+?i|(bootstrap-)?insert|create|read");
   private static final Predicate<String> CHANGE =
       oneOf("[-+]?[ud]|update|delete|modify|remove|replace");
+
+  private static final Predicate<String> DELETE = oneOf("-?d|delete|remove");
+
+  /** What Debezium adds when it flattens an event, such as {@code __source_ts_ms}. */
+  private static final Predicate<String> ADDED = oneOf("__[a-z].*");
 
   /** The fields in which an envelope holds the row. */
   private static final Predicate<String> IMAGE =
@@ -115,20 +132,10 @@ final class ChangeLog {
    * @throws DataFormatException with a phrase about the record, if it deletes its row
    */
   static Map<String, Object> newRow(Map<String, Object> fields, Predicate<String> isRead) {
-    boolean isEvent =
-        fields.get("op") instanceof String operation
-            && INSERT.or(CHANGE).test(operation)
-            && fields.keySet().stream()
-                .anyMatch(
-                    title ->
-                        title.equals("after")
-                            || title.startsWith(AFTER)
-                            || title.startsWith("before."));
-    if ("d".equals(fields.get(isEvent ? "op" : "__op"))
-        || Boolean.parseBoolean(String.valueOf(fields.get("__deleted")))) {
+    if (change(fields).erases()) {
       throw new DataFormatException("deletes its row");
     }
-    if (!isEvent
+    if (!isEvent(fields)
         || fields.keySet().stream()
             .anyMatch(title -> title.startsWith(AFTER) && isRead.test(title))) {
       return fields;
@@ -141,5 +148,34 @@ final class ChangeLog {
           }
         });
     return row.isEmpty() ? fields : row;
+  }
+
+  /** The row of a record that erases nothing, without Debezium's envelope and markers. */
+  public static Map<String, Object> row(Map<String, Object> fields) {
+    Map<String, Object> row = new LinkedHashMap<>(newRow(fields, _ -> false));
+    row.keySet().removeIf(title -> title.startsWith("__") && ADDED.test(title));
+    return row;
+  }
+
+  /** Reads Debezium's markers, in an event or in a flattened one. */
+  public static Change change(Map<String, Object> fields) {
+    String operation = String.valueOf(fields.get(isEvent(fields) ? "op" : "__op"));
+    if (DELETE.test(operation) || Boolean.parseBoolean(String.valueOf(fields.get("__deleted")))) {
+      return Change.DELETE;
+    }
+    return operation.equals("t")
+        ? Change.TRUNCATE
+        : CHANGE.test(operation) ? Change.UPDATE : Change.INSERT;
+  }
+
+  private static boolean isEvent(Map<String, Object> fields) {
+    return fields.get("op") instanceof String operation
+        && (INSERT.or(CHANGE).test(operation) || operation.equals("t"))
+        && fields.keySet().stream()
+            .anyMatch(
+                title ->
+                    title.equals("after")
+                        || title.startsWith(AFTER)
+                        || title.startsWith("before."));
   }
 }

@@ -8,7 +8,9 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.time.Instant;
 import java.time.LocalDate;
+import java.time.temporal.ChronoUnit;
 import java.util.Base64;
+import java.util.Optional;
 
 /** Kafka Connect wraps each JSON record in {@code {"schema": ..., "payload": ...}} by default. */
 final class ConnectEnvelope {
@@ -32,19 +34,29 @@ final class ConnectEnvelope {
     if (value == null || value.isNull()) {
       return value;
     }
-    return switch (schema.path("name").asText()) {
-      case "org.apache.kafka.connect.data.Decimal" ->
-          value.isNumber()
-              ? value
-              : new DecimalNode(
-                  new BigDecimal(
-                      new BigInteger(Base64.getDecoder().decode(value.asText())),
-                      schema.path("parameters").path("scale").asInt()));
-      case "org.apache.kafka.connect.data.Date", "io.debezium.time.Date" ->
-          new TextNode(LocalDate.ofEpochDay(value.asLong()).toString());
-      case "org.apache.kafka.connect.data.Timestamp", "io.debezium.time.Timestamp" ->
-          new TextNode(Instant.ofEpochMilli(value.asLong()).toString());
-      default -> value;
-    };
+    String type = schema.path("name").asText();
+    if (type.equals("org.apache.kafka.connect.data.Decimal") && !value.isNumber()) {
+      return new DecimalNode(
+          new BigDecimal(
+              new BigInteger(Base64.getDecoder().decode(value.asText())),
+              schema.path("parameters").path("scale").asInt()));
+    }
+    return time(type, value.asLong()).<JsonNode>map(TextNode::new).orElse(value);
+  }
+
+  /** A number in ISO 8601, if Connect's name of its type says that it is a date or a time. */
+  static Optional<String> time(String type, long number) {
+    return Optional.ofNullable(
+            switch (type) {
+              case "org.apache.kafka.connect.data.Date", "io.debezium.time.Date" ->
+                  LocalDate.ofEpochDay(number);
+              case "org.apache.kafka.connect.data.Timestamp", "io.debezium.time.Timestamp" ->
+                  Instant.ofEpochMilli(number);
+              case "io.debezium.time.MicroTimestamp" ->
+                  Instant.EPOCH.plus(number, ChronoUnit.MICROS);
+              case "io.debezium.time.NanoTimestamp" -> Instant.EPOCH.plusNanos(number);
+              default -> null;
+            })
+        .map(Object::toString);
   }
 }

@@ -58,6 +58,17 @@ class TableSchemaTest {
     return values;
   }
 
+  @Test
+  void theBooleansOfPostgresMatchTrueAndFalse() throws IOException {
+    options("schema:\n  smoker: {kind: category, values: [true, false]}");
+    Dataset spelt = table("smoker", 40, i -> i % 4 == 0);
+    Dataset brief = table("smoker", 40, i -> i % 4 == 0 ? "t" : "f").preprocess(spelt.spec());
+    assertThat(brief.notes()).isEmpty();
+    for (int row = 0; row < 2; row++) {
+      assertThat(inputs(brief, row)).isEqualTo(inputs(spelt.preprocess(spelt.spec()), row));
+    }
+  }
+
   /** 150 values, of which a few are frequent. */
   @ParameterizedTest
   @CsvSource({
