@@ -63,12 +63,20 @@ public final class WholeFile {
    * this returns, it survives a crash of the machine.
    */
   public static void writeSecret(Path file, byte[] content) throws IOException {
+    writeSecret(file, part -> Files.write(part, content));
+  }
+
+  /** Like {@link #writeSecret(Path, byte[])}, for content that is too large for an array. */
+  public static void writeSecret(Path file, Content content) throws IOException {
     write(
         file,
         part -> {
           Files.deleteIfExists(part);
           Files.createFile(part, ownerOnly(part));
-          Files.write(part, content, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+          content.writeTo(part);
+          try (FileChannel written = FileChannel.open(part, StandardOpenOption.WRITE)) {
+            written.force(true);
+          }
         });
     flush(file.toAbsolutePath().getParent());
   }

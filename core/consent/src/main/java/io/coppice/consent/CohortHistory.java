@@ -72,6 +72,10 @@ public final class CohortHistory {
     return !used.contains(cohort) && used.add((BitSet) cohort.clone());
   }
 
+  boolean isEmpty() {
+    return used.isEmpty();
+  }
+
   boolean wasUsed(int sample) {
     return used.stream().anyMatch(cohort -> cohort.get(sample));
   }

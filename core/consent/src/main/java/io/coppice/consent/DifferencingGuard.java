@@ -3,6 +3,7 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -15,12 +16,12 @@ import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.IntPredicate;
 import java.util.function.IntToLongFunction;
@@ -51,6 +52,11 @@ public final class DifferencingGuard {
   private static final String HELD_OUT = "held-out.txt";
   private static final String VALIDATED = "validated.txt";
 
+  /** The memory that a history needs for each sample. */
+  private static final int BYTES_PER_SAMPLE = 300;
+
+  private static final int MAX_UNCHECKED = 10_000;
+
   private final PartnerHome home;
   private final String file;
 
@@ -64,8 +70,10 @@ public final class DifferencingGuard {
   /** Tell rows apart. They stay the same, otherwise a further column would make all rows new. */
   private final List<String> columns;
 
-  /** The numbers of the data's samples, by position. */
-  private final Map<Integer, Integer> present = new HashMap<>();
+  private final Dataset data;
+
+  /** The numbers of the data's samples, by position; -1 for others. Null until needed. */
+  private int[] present;
 
   /**
    * @param data as they were read
@@ -103,9 +111,13 @@ public final class DifferencingGuard {
       PartnerHome home, Dataset data, int least, String file, Supplier<List<String>> firstColumns) {
     this.home = home;
     this.file = file;
+    this.data = data;
 
     // Before the first mapping, both histories were the same.
     boolean isFirstMapping = file.equals(MAPPED) && Files.notExists(home.file(file));
+    if (Files.exists(home.file(file))) {
+      checkMemory();
+    }
     List<String> lines = home.lines(isFirstMapping ? ALL : file);
     this.columns =
         lines.isEmpty()
@@ -116,20 +128,8 @@ public final class DifferencingGuard {
                 .toList();
     try {
       history = new CohortHistory(least, lines.stream().skip(1));
-      ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
-      Map<Long, Integer> copies = new HashMap<>();
-      Optional<IntToLongFunction> rows =
-          TableSamples.of(data)
-              .filter(_ -> List.of(ALL, MAPPED, TRAINING, HELD_OUT, VALIDATED).contains(file))
-              .map(table -> table.hashes(columns, List.of(MAPPED, VALIDATED).contains(file)));
-      for (int i = 0; i < data.size(); i++) {
-        long content =
-            rows.isPresent() ? rows.get().applyAsLong(data.position(i)) : data.content(i, columns);
-        present.put(
-            data.position(i),
-            history.number(
-                hash(secret, content, copies.merge(content, 1, Integer::sum)),
-                hash(secret, data.person(i))));
+      if (!history.isEmpty()) { // otherwise most owners, who require noise, would hash in vain
+        numberSamples();
       }
     } catch (DataFormatException | IndexOutOfBoundsException e) {
       throw new DataFormatException(
@@ -140,6 +140,43 @@ public final class DifferencingGuard {
           home.file(file),
           least);
     }
+  }
+
+  private void checkMemory() {
+    TableSamples.of(data)
+        .filter(_ -> data.size() > MAX_UNCHECKED)
+        .ifPresent(
+            rows ->
+                HeapGuard.check(
+                    rows.table().file().toString(), (long) BYTES_PER_SAMPLE * data.size()));
+  }
+
+  private void numberSamples() {
+    ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
+    Map<Long, Integer> copies = new HashMap<>();
+    Optional<IntToLongFunction> rows =
+        TableSamples.of(data)
+            .filter(_ -> List.of(ALL, MAPPED, TRAINING, HELD_OUT, VALIDATED).contains(file))
+            .map(table -> table.hashes(columns, List.of(MAPPED, VALIDATED).contains(file)));
+    present = new int[data.labels().ids().length];
+    Arrays.fill(present, -1);
+    for (int i = 0; i < data.size(); i++) {
+      long content =
+          rows.isPresent() ? rows.get().applyAsLong(data.position(i)) : data.content(i, columns);
+      present[data.position(i)] =
+          history.number(
+              hash(secret, content, copies.merge(content, 1, Integer::sum)),
+              hash(secret, data.person(i)));
+    }
+  }
+
+  /** The number of a sample in the history; -1 if this history is not about it. */
+  private int number(int position) {
+    if (present == null) {
+      checkMemory();
+      numberSamples();
+    }
+    return present[position];
   }
 
   /**
@@ -196,9 +233,10 @@ public final class DifferencingGuard {
 
   /** Row numbers and the date of an export change without any news about a person. */
   private static List<String> columns(Dataset data) {
-    return data.features().isEmpty() || !data.hasClasses()
-        ? data.features()
-        : columns(data.labelled().spec());
+    return TableSamples.of(data)
+        .filter(_ -> data.hasClasses())
+        .map(table -> table.usedColumns(data.labelled()).stream().sorted().toList())
+        .orElse(data.features());
   }
 
   private static List<String> columns(DataSpec spec) {
@@ -213,7 +251,9 @@ public final class DifferencingGuard {
 
   /** The samples that a run has used before, or the others. */
   public Dataset used(Dataset data, boolean before) {
-    return part(data, sample -> history.wasUsed(sample) == before);
+    return history.isEmpty() && !before
+        ? data
+        : part(data, sample -> history.wasUsed(sample) == before);
   }
 
   /** The samples of fitted data that are in a cohort. */
@@ -225,18 +265,15 @@ public final class DifferencingGuard {
   private Dataset part(Dataset data, IntPredicate which) {
     return data.subset(
         IntStream.range(0, data.size())
-            .filter(
-                i ->
-                    !present.containsKey(data.position(i))
-                        || which.test(present.get(data.position(i))))
+            .filter(i -> number(data.position(i)) < 0 || which.test(number(data.position(i))))
             .toArray());
   }
 
   private BitSet numbers(Dataset data) {
     BitSet all = new BitSet();
     IntStream.of(data.positions())
-        .mapToObj(present::get)
-        .filter(Objects::nonNull)
+        .map(this::number)
+        .filter(number -> number >= 0)
         .forEach(all::set);
     return all;
   }
@@ -247,11 +284,15 @@ public final class DifferencingGuard {
    * @param wanted the part of the data that a run can use
    */
   Dataset choose(Dataset wanted) {
-    BitSet all = numbers(wanted);
-    BitSet chosen = history.choose(all, new SecureRandom());
-    Dataset allowed = chosen.equals(all) ? wanted : part(wanted, chosen::get);
+    Dataset allowed = history.isEmpty() ? wanted : allowed(wanted);
     Dataset byBoth = mapped.map(other -> other.choose(allowed)).orElse(allowed);
     return byBoth.size() == allowed.size() ? allowed : choose(byBoth);
+  }
+
+  private Dataset allowed(Dataset wanted) {
+    BitSet all = numbers(wanted);
+    BitSet chosen = history.choose(all, new SecureRandom());
+    return chosen.equals(all) ? wanted : part(wanted, chosen::get);
   }
 
   /** Remembers a cohort before it is used. */

@@ -5,12 +5,9 @@ import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -185,17 +182,30 @@ public final class Dataset {
   }
 
   /**
-   * A hash that is equal for the samples of one person or thing. It comes from the column that
-   * names them, else from the sample's content. Names are easy to guess from it, so it must stay on
-   * this machine.
+   * Whom the minimum sizes of a run without noise count: the {@link #subject}, or the sample itself
+   * if the owner has declared that the data describe no people.
    */
   public long person(int sample) {
     return people.person(position(sample));
   }
 
+  /**
+   * A hash that is equal for the samples of one person or machine. It comes from the column that
+   * names them, else from the sample's content. Names are easy to guess from it, so it must stay on
+   * this machine.
+   */
+  public long subject(int sample) {
+    return people.subject(position(sample));
+  }
+
   /** Number of different {@linkplain #person people}. */
   public int people() {
-    return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
+    return DenseIds.of(size(), this::person).count();
+  }
+
+  /** Number of different {@linkplain #subject subjects}. */
+  public int subjects() {
+    return DenseIds.of(size(), this::subject).count();
   }
 
   /**
@@ -203,12 +213,25 @@ public final class Dataset {
    * name stay apart, because they may be of different people.
    */
   public int[][] records() {
-    Map<Long, Integer> first = new HashMap<>();
-    return groupedBy(
-        i -> people.isNamed(position(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
+    return recordIds().groups();
   }
 
-  /** Whether a column names the {@linkplain #person person} of a sample. */
+  private DenseIds recordIds() {
+    DenseIds subjects = people.subjectIds();
+    int[] known = new int[subjects.count()]; // an id in this view, plus one
+    int[] ids = new int[size()];
+    int count = 0;
+    for (int i = 0; i < ids.length; i++) {
+      int subject = subjects.ids()[position(i)];
+      if (isNamed(i) && known[subject] == 0) {
+        known[subject] = ++count;
+      }
+      ids[i] = isNamed(i) ? known[subject] - 1 : count++;
+    }
+    return new DenseIds(ids, count);
+  }
+
+  /** Whether a column names the {@link #subject} of a sample. */
   public boolean isNamed(int sample) {
     return people.isNamed(position(sample));
   }
@@ -227,11 +250,13 @@ public final class Dataset {
   public String aboutPeople() {
     return people
         .column()
+        .filter(_ -> !people.describesNoPeople())
         .map(
             name ->
                 format(
-                    " All samples with the same %s count as one person. If that is wrong, name the"
-                        + " right column with 'together: COLUMN' in data.yaml, or write 'keep: [%1$s]'.",
+                    " All samples with the same %s count as one person. If another column identifies"
+                        + " people, add 'together: COLUMN' to data.yaml. If the rows describe no"
+                        + " people, add 'people: none'.",
                     name))
         .orElse(people.hasCrops() ? " All crops of one photo or track count as one." : "");
   }
@@ -259,13 +284,7 @@ public final class Dataset {
 
   /** The samples that have the same key, in the order of the data. */
   public int[][] groupedBy(IntUnaryOperator key) {
-    Map<Integer, List<Integer>> groups = new LinkedHashMap<>();
-    for (int i = 0; i < size(); i++) {
-      groups.computeIfAbsent(key.applyAsInt(i), _ -> new ArrayList<>(1)).add(i);
-    }
-    return groups.values().stream()
-        .map(group -> group.stream().mapToInt(i -> i).toArray())
-        .toArray(int[][]::new);
+    return DenseIds.of(size(), key::applyAsInt).groups();
   }
 
   /** What a person should know about how these samples are divided and tested. */
@@ -321,18 +340,21 @@ public final class Dataset {
   }
 
   /**
-   * For each sample, whom a figure would rest on: the first sample of its record. With fewer than
-   * five records, as from three machines, each sample counts.
+   * For each sample, the first one of its record, because those are not independent. With fewer
+   * than five records, as from three machines, each sample counts.
    */
+  public long[] clusters() {
+    DenseIds records = recordIds();
+    int[] first = records.firsts();
+    long[] clusters = new long[size()];
+    boolean areFew = records.count() < RareValueSuppression.MIN_PEOPLE;
+    Arrays.setAll(clusters, i -> areFew ? i : first[records.ids()[i]]);
+    return clusters;
+  }
+
+  /** For each sample, whom a published figure would rest on. Machines need no protection. */
   public long[] sources() {
-    long[] sources = LongStream.range(0, size()).toArray();
-    int[][] records = records();
-    if (records.length >= RareValueSuppression.MIN_PEOPLE) {
-      for (int[] samples : records) {
-        Arrays.stream(samples).forEach(sample -> sources[sample] = samples[0]);
-      }
-    }
-    return sources;
+    return people.describesNoPeople() ? LongStream.range(0, size()).toArray() : clusters();
   }
 
   Dataset with(Samples values, Labels answers) {

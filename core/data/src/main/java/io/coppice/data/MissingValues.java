@@ -26,9 +26,13 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
 
   /** Whether a word means a missing value where all other cells are numbers. */
   public static boolean isNoNumber(String text) {
+    return mayBeUsual(text) && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
+  }
+
+  /** Quickly false for most cells, because they end in a digit. */
+  private static boolean mayBeUsual(String text) {
     return text.length() <= MAX_DEFAULT_WORD_CHARS
-        && !Character.isDigit(text.charAt(0)) // most cells, and this is quick
-        && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
+        && !Character.isDigit(text.charAt(text.length() - 1));
   }
 
   /** The usual ones and others. */
@@ -59,8 +63,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
     if (text.isEmpty()) {
       return true;
     }
-    boolean isUsual = text.length() <= MAX_DEFAULT_WORD_CHARS && !Character.isDigit(text.charAt(0));
-    return (isUsual || words.size() > DEFAULT_WORDS.size())
+    return (mayBeUsual(text) || words.size() > DEFAULT_WORDS.size())
         && words.contains(text.toLowerCase(Locale.ROOT));
   }
 

@@ -10,8 +10,10 @@ public enum Notation {
   POINT('.', ','),
   COMMA(',', '.');
 
+  private static final String CURRENCIES = "CHF|EUR|GBP|USD";
+
   /** Signs of money and per cent around a number do not matter. */
-  private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|CHF|EUR|GBP|USD)*";
+  private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|" + CURRENCIES + ")*";
 
   /** No number has more characters. Searching longer texts could take hours. */
   private static final int MAX_CHARS = 100;
@@ -106,11 +108,15 @@ public enum Notation {
     return isNegative ? -value : value;
   }
 
+  private static boolean startsWithCurrency(String text) {
+    return text.length() > 3 && CURRENCIES.contains(text.substring(0, 3));
+  }
+
   private double general(String text) {
-    if (text.length() > MAX_CHARS) {
+    if (text.isEmpty() || text.length() > MAX_CHARS) {
       return Double.NaN;
     }
-    if (text.chars().noneMatch(c -> c >= '0' && c <= '9')) {
+    if (Character.isLetter(text.charAt(0)) && !startsWithCurrency(text)) { // spares the pattern
       return text.equalsIgnoreCase("true") ? 1 : text.equalsIgnoreCase("false") ? 0 : Double.NaN;
     }
     if (text.startsWith("(") && text.endsWith(")")) { // as in accounts

@@ -3,13 +3,16 @@ package io.coppice.data;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.random.SplitMix64;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
 import java.util.function.IntToLongFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -43,6 +46,18 @@ public final class RareValueSuppression {
   /** Whether some samples belong to fewer than five people. */
   public static boolean areFew(IntStream samples, IntToLongFunction persons) {
     return samples.mapToLong(persons).distinct().limit(MIN_PEOPLE).count() < MIN_PEOPLE;
+  }
+
+  /** How many different people have each word. */
+  public static Map<String, Integer> countPeople(
+      int samples, IntFunction<String> words, IntToLongFunction persons) {
+    IntToLongFunction pair =
+        i -> SplitMix64.seed(SplitMix64.seed(words.apply(i)), persons.applyAsLong(i));
+    Map<String, Integer> counts = new HashMap<>();
+    for (int first : DenseIds.of(samples, pair).firsts()) {
+      counts.merge(words.apply(first), 1, Integer::sum);
+    }
+    return counts;
   }
 
   /**
@@ -106,6 +121,9 @@ public final class RareValueSuppression {
 
   /** Leaves nobody more samples than five people have. */
   public static Dataset withoutDominantPeople(Dataset data) {
+    if (data.grouping().describesNoPeople()) {
+      return data;
+    }
     int[][] people = data.records();
     int[] sizes = Arrays.stream(people).mapToInt(samples -> samples.length).sorted().toArray();
     int most = sizes.length < MIN_PEOPLE ? 0 : sizes[sizes.length - MIN_PEOPLE];

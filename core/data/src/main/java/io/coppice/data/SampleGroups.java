@@ -4,16 +4,15 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.IntToLongFunction;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
+import java.util.stream.LongStream;
 
 /**
  * Knows which samples belong together. Here these are the equal ones; sources with names know more.
@@ -51,6 +50,9 @@ public class SampleGroups {
 
   /** For each sample, the first sample of its group. Null until somebody divides the samples. */
   private int[] groups;
+
+  /** Null until somebody asks. */
+  private volatile DenseIds subjects;
 
   /**
    * @param content a hash of each sample's values
@@ -92,6 +94,7 @@ public class SampleGroups {
    */
   public final void countAsOne(List<OptionalLong> found) {
     origins = found.stream().anyMatch(OptionalLong::isPresent) ? found : List.of();
+    subjects = null;
   }
 
   /** Whether some samples were cut from photos or tracks. */
@@ -100,8 +103,26 @@ public class SampleGroups {
   }
 
   /** See {@link Dataset#person}. */
-  public long person(int sample) {
+  public final long person(int sample) {
+    return describesNoPeople() ? content(sample) : subject(sample);
+  }
+
+  /** See {@link Dataset#subject}. */
+  public long subject(int sample) {
     return origin(sample);
+  }
+
+  /** Two threads may both number them, with the same result. */
+  final DenseIds subjectIds() {
+    if (subjects == null) {
+      subjects = DenseIds.of(size, this::subject);
+    }
+    return subjects;
+  }
+
+  /** Whether the owner has declared that no sample is about a person. */
+  public boolean describesNoPeople() {
+    return false;
   }
 
   private long origin(int sample) {
@@ -177,9 +198,10 @@ public class SampleGroups {
 
   private boolean join(String what, IntToLongFunction key, int leastGroups) {
     int[] joined = groups.clone();
-    Map<Long, Integer> first = new HashMap<>();
+    DenseIds keys = DenseIds.of(size, key);
+    int[] first = keys.firsts();
     for (int i = 0; i < joined.length; i++) {
-      int other = root(joined, first.merge(key.applyAsLong(i), i, Math::min));
+      int other = root(joined, first[keys.ids()[i]]);
       int own = root(joined, i);
       joined[Math.max(own, other)] = Math.min(own, other);
     }
@@ -192,9 +214,9 @@ public class SampleGroups {
           what);
       return false;
     }
-    boolean isNews = hasCrops() ? !Arrays.equals(groups, joined) : first.size() < size;
+    boolean isNews = hasCrops() ? !Arrays.equals(groups, joined) : first.length < size;
     groups = joined;
-    notes.addIf(isNews, "%s stay together, in %,d groups.", what, first.size());
+    notes.addIf(isNews, "%s stay together, in %,d groups.", what, first.length);
     return true;
   }
 
@@ -221,15 +243,17 @@ public class SampleGroups {
         .forEach(all::add);
     if (test != this) {
       Optional<Names> theirs = column().flatMap(test::names);
-      Set<Long> seen =
-          IntStream.range(0, size)
-              .boxed()
-              .flatMap(i -> Stream.of(content(i), person(i)))
-              .collect(Collectors.toSet());
+      long[] sorted =
+          LongStream.concat(
+                  IntStream.range(0, size).mapToLong(content),
+                  IntStream.range(0, size).mapToLong(this::subject))
+              .sorted()
+              .toArray();
+      LongPredicate seen = hash -> Arrays.binarySearch(sorted, hash) >= 0;
       IntToLongFunction name = theirs.map(Names::hashes).orElse(test.content);
       long count =
           IntStream.range(0, test.size)
-              .filter(i -> seen.contains(test.content(i)) || seen.contains(name.applyAsLong(i)))
+              .filter(i -> seen.test(test.content(i)) || seen.test(name.applyAsLong(i)))
               .count();
       boolean matters = 100 * count >= test.size;
       if (count > 0) {

@@ -277,7 +277,8 @@ public final class DataDefaults {
               + " ones.",
           option, data.size(), MIN_PUBLISHED);
     }
-    if (data.records().length < RareValueSuppression.MIN_PEOPLE) {
+    if (!data.grouping().describesNoPeople()
+        && data.records().length < RareValueSuppression.MIN_PEOPLE) {
       throw UserError.badInput(
           "%s has samples of %d people; with fewer than %d, the means in a definition could reveal single ones.",
           option, data.records().length, RareValueSuppression.MIN_PEOPLE);

@@ -167,6 +167,9 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
       facts.put("units", String.join(", ", SchemaSkew.units(spec)));
     }
     data.personColumn().ifPresent(column -> facts.put("people", "identified by " + column));
+    if (data.grouping().describesNoPeople()) {
+      facts.put("people", "none, as data.yaml declares");
+    }
     testData.ifPresent(how -> facts.put("test data", how));
     facts.forEach((name, value) -> out.printf("  %-11s%s%n", name, PlainText.line(value)));
   }

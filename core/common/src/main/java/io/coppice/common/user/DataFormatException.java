@@ -54,9 +54,8 @@ public final class DataFormatException extends IllegalArgumentException {
       Matcher topic = TOPIC.matcher(path);
       boolean isPlain = topic.find();
       return new DataFormatException(
-          "Training data must be files, so export the topic first: with a sink connector (Avro or"
-              + " JSON), or with 'kafka-console-consumer.sh --bootstrap-server %s --topic %s"
-              + " --from-beginning --timeout-ms 10000 > rows.jsonl'.",
+          "This needs a file, so export the topic first: 'coppice data pull kafka://%s/%s --rows"
+              + " latest --out rows.jsonl', or with '--rows all' if each record is a row.",
           isPlain ? topic.group(1) : "HOST:PORT", isPlain ? topic.group(2) : "TOPIC");
     }
     if (scheme.matches("(https?|s?ftp|s3a?|gs|abfss?|hdfs|file):/")) {
@@ -73,12 +72,13 @@ public final class DataFormatException extends IllegalArgumentException {
    * Creates the error for a file that does not fit into memory. The message names the heap's limit.
    *
    * @param where what the user calls the file
+   * @param e null if the reader has stopped in time
    */
   public static DataFormatException tooLarge(String where, OutOfMemoryError e) {
     return new DataFormatException(
         e,
         "%s needs more than the available memory, %,.0f MB: it has too many values, or its texts"
-            + " are too long.",
+            + " are too long. Give Coppice more, such as with COPPICE_JAVA_OPTS=-Xmx8g.",
         where,
         Runtime.getRuntime().maxMemory() / 1e6);
   }

@@ -1,6 +1,7 @@
 package io.coppice.data.source;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSource;
 import io.coppice.data.DataSpec;
@@ -14,6 +15,8 @@ import io.coppice.data.table.AgreedSchema;
 import io.coppice.data.table.TableOptions;
 import io.coppice.data.table.TableSamples;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -34,6 +37,8 @@ public final class Datasets {
 
   /** Without test data, this share is held out. */
   private static final double HELD_OUT = 0.2;
+
+  private static final int LARGE_BYTES = 5_000_000;
 
   private Datasets() {}
 
@@ -128,6 +133,17 @@ public final class Datasets {
         path, Split.TRAIN, folder -> TableOptions.in(folder, Optional.empty()).readingBy(agreed));
   }
 
+  /** A line to show before a large table is read, because that takes a while. */
+  public static Optional<Diagnostic> progress(Path path) {
+    try (Stream<Path> files = Files.walk(path, FileVisitOption.FOLLOW_LINKS)) {
+      long bytes = files.filter(Formats::isTable).mapToLong(file -> file.toFile().length()).sum();
+      return Optional.of(Diagnostic.info("Reading %s (%s) ...", path, Figures.bytes(bytes)))
+          .filter(_ -> bytes >= LARGE_BYTES);
+    } catch (IOException | UncheckedIOException _) {
+      return Optional.empty(); // the reader says what is wrong
+    }
+  }
+
   private static Dataset read(Path path, Split split, Function<Path, TableOptions> options) {
     return reading(
         path,
@@ -201,7 +217,7 @@ public final class Datasets {
 
   /**
    * Like {@link #parts(Path, Optional)}, but reuses training data that are in memory, because
-   * decoding photos again takes minutes.
+   * reading photos or a large table again takes minutes.
    */
   public static Parts partsWith(Dataset train, Path path, Optional<String> label) {
     return reading(

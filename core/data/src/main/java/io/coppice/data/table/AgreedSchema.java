@@ -1,10 +1,12 @@
 package io.coppice.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.MissingValues;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -141,6 +143,7 @@ public record AgreedSchema(
         throw misfit(table.file(), "many cells of " + column.title() + " are no longer numbers");
       }
     }
+    noteLostColumns(table);
     table
         .notes()
         .warnIf(
@@ -150,6 +153,37 @@ public record AgreedSchema(
             broken.size(),
             table.rows() + broken.size(),
             DataSpec.listed(broken));
+  }
+
+  private void noteLostColumns(Table table) {
+    Map<String, Integer> filled = new HashMap<>();
+    table.allColumns().forEach(own -> filled.put(own.title(), own.original().filled()));
+    columns.forEach(
+        (title, guess) -> {
+          if (guess.mostlyFilled
+              && (guess.role == ColumnRole.VALUES || person.equals(Optional.of(title)))
+              && filled.getOrDefault(title, 0) < MAX_LOST * table.rows()
+              && !table.isHidden(title)
+              && !table.mapping().isDeclaredMissing(title)) {
+            table
+                .notes()
+                .warnItem(
+                    "lost-columns",
+                    "These columns had values when you agreed, but are now absent or nearly empty: %s. Check the export.",
+                    title);
+          }
+        });
+  }
+
+  /** A warning if an export has lost many rows. It is still used, because they may be erased. */
+  public Optional<Diagnostic> shrinkageSince(AgreedSchema earlier) {
+    return Optional.of(
+            Diagnostic.warning(
+                "shrunk-export",
+                "The table has shrunk from %,d to %,d rows. It is used, because rows may have been erased; otherwise check the export.",
+                earlier.rows,
+                rows))
+        .filter(_ -> rows < (1 - MAX_LOST) * earlier.rows);
   }
 
   private static boolean isDamaged(long good, long bad, long goodBefore) {

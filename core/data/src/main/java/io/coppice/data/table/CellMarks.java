@@ -17,7 +17,7 @@ final class CellMarks {
   /** A cell with two readings, and its line. */
   record Doubt(String text, long line) {}
 
-  private final Map<Notation, Long> proofs = new EnumMap<>(Notation.class);
+  private final long[] proofs = new long[Notation.values().length];
   private final Map<Notation, Long> decimalOrThousands = new EnumMap<>(Notation.class);
   private long cells;
   private long whole;
@@ -56,7 +56,7 @@ final class CellMarks {
     } else if (text.length() - mark == 4) {
       compare(text, line);
     } else {
-      proofs.merge(text.charAt(mark) == '.' ? Notation.POINT : Notation.COMMA, 1L, Long::sum);
+      proofs[(text.charAt(mark) == '.' ? Notation.POINT : Notation.COMMA).ordinal()]++;
     }
   }
 
@@ -71,7 +71,7 @@ final class CellMarks {
     if (point == comma) {
       whole++;
     } else if (Float.isNaN(point) || Float.isNaN(comma)) {
-      proofs.merge(Float.isNaN(point) ? Notation.COMMA : Notation.POINT, 1L, Long::sum);
+      proofs[(Float.isNaN(point) ? Notation.COMMA : Notation.POINT).ordinal()]++;
     } else {
       first = first == null ? new Doubt(text, line) : first;
       boolean isPointDecimal = Math.abs(point) < Math.abs(comma);
@@ -123,7 +123,7 @@ final class CellMarks {
   /** Whether most cells are numbers in this notation. */
   boolean isNumber(Notation notation) {
     long doubtful = decimalOrThousands.values().stream().mapToLong(Long::longValue).sum();
-    return cells > 0 && whole + doubtful + proofs.getOrDefault(notation, 0L) >= NUMBERS * cells;
+    return cells > 0 && whole + doubtful + proofs[notation.ordinal()] >= NUMBERS * cells;
   }
 
   /** Whether some numbers have a percent sign and others do not, so that their units may differ. */
@@ -133,7 +133,7 @@ final class CellMarks {
 
   /** Cells that only this notation can read. */
   long proofs(Notation notation) {
-    return isNumber(notation) ? proofs.getOrDefault(notation, 0L) : 0;
+    return isNumber(notation) ? proofs[notation.ordinal()] : 0;
   }
 
   /**

@@ -16,6 +16,7 @@ import java.util.TreeSet;
 import java.util.function.DoublePredicate;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
@@ -29,10 +30,7 @@ final class Column {
   /** The word of an empty cell. */
   static final int EMPTY = 0;
 
-  /** With more words, a column can only be numbers. Free texts need no memory for theirs. */
-  private static final int MAX_WORDS = Character.MAX_VALUE;
-
-  /** With more different numbers, a column is no category. */
+  /** With more different numbers, a column holds measurements, and needs no words. */
   private static final int MAX_NUMBERS = 10_000;
 
   /**
@@ -45,6 +43,8 @@ final class Column {
       Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
 
   private static final String FURTHER_NUMBERS = "(a number)";
+
+  private static final Pattern WHOLE = Pattern.compile("-?[0-9]+[.,]0+");
 
   private static final int MIN_CODES = 3;
   private static final int MIN_DIFFERENT = 10;
@@ -83,7 +83,8 @@ final class Column {
   private Set<Float> codes;
 
   /**
-   * @param keepsWords whether to know any number of words, because they may name files or people
+   * @param keepsWords whether to know the text of any number, because it may name a file or a
+   *     person
    */
   Column(String name, boolean keepsWords) {
     this.title = name;
@@ -220,8 +221,7 @@ final class Column {
    */
   void add(String text, float number) {
     if (size == numbers.length) {
-      numbers = Arrays.copyOf(numbers, size * 2);
-      words = hasWords() ? Arrays.copyOf(words, size * 2) : words;
+      reserve(2 * size);
     }
     numbers[size] = number;
     if (hasWords()) {
@@ -247,16 +247,15 @@ final class Column {
   private int newWord(String text, float number) {
     String word = plain(text, number);
     int id = ids.getOrDefault(word, dictionary.size());
-    int most = Float.isNaN(number) ? MAX_WORDS : MAX_NUMBERS;
-    keepsWords = keepsWords || (id >= most && ColumnRole.mayTellTime(name, dictionary.get(1)));
-    if (id == dictionary.size() && id >= most && !keepsWords) {
-      if (agreed.isEmpty()) {
+    if (id == dictionary.size() && id >= MAX_NUMBERS && !Float.isNaN(number) && !keepsWords) {
+      if (!isMeasurement()) {
+        keepsWords = true;
+      } else if (agreed.isPresent()) {
+        // One more number must not take the words of all other rows, so further ones share a word.
+        return newWord(FURTHER_NUMBERS, Float.NaN);
+      } else {
         forgetWords();
         return EMPTY;
-      }
-      // One more number must not take the words of all other rows, so further ones share a word.
-      if (!Float.isNaN(number)) {
-        return newWord(FURTHER_NUMBERS, Float.NaN);
       }
     }
     if (id == dictionary.size()) {
@@ -265,6 +264,25 @@ final class Column {
     }
     ids.put(text, id);
     return id;
+  }
+
+  /** Whether the cells so far are numbers that neither name anybody nor tell the time. */
+  private boolean isMeasurement() {
+    return !ColumnRole.mayTellTime(name, dictionary.get(1))
+        && (agreed.isPresent() || (looksNumeric() && range.getMin() < ColumnRole.LONG));
+  }
+
+  /** Makes room for so many cells in all. */
+  void reserve(int cells) {
+    if (cells > numbers.length) {
+      numbers = Arrays.copyOf(numbers, cells);
+      words = hasWords() ? Arrays.copyOf(words, cells) : words;
+    }
+  }
+
+  /** Frees what only further cells would need. */
+  void finish() {
+    ids = Map.of();
   }
 
   /**
@@ -296,7 +314,7 @@ final class Column {
 
   /** Some tools write whole numbers as 3.0. */
   static String plain(String text, float number) {
-    if (number == Math.rint(number) && text.matches("-?[0-9]+[.,]0+")) {
+    if (number == Math.rint(number) && text.endsWith("0") && WHOLE.matcher(text).matches()) {
       String whole = text.replaceFirst("[.,]0+$", "");
       return Float.parseFloat(whole) == number ? whole : text;
     }
@@ -307,6 +325,7 @@ final class Column {
   private static boolean isCode(String text) {
     return text.length() > 1
         && text.charAt(0) == '0'
+        && text.charAt(1) != '.' // most cells, and this is quick
         && text.chars().allMatch(c -> c >= '0' && c <= '9');
   }
 
@@ -329,7 +348,13 @@ final class Column {
 
   /** The numbers in some rows, without missing values. */
   double[] numbers(int[] rows) {
-    return Arrays.stream(rows).mapToDouble(this::number).filter(x -> !Double.isNaN(x)).toArray();
+    double[] found = new double[rows.length];
+    int count = 0;
+    for (int row : rows) {
+      found[count] = numbers[row];
+      count += Float.isNaN(numbers[row]) ? 0 : 1;
+    }
+    return count == found.length ? found : Arrays.copyOf(found, count);
   }
 
   /** Whether a cell has a word that means neither a number nor a missing value. */
@@ -354,7 +379,7 @@ final class Column {
     return missing;
   }
 
-  /** Whether there are few enough words to know them. */
+  /** False for measurements with many different numbers. */
   boolean hasWords() {
     return !dictionary.isEmpty();
   }
@@ -434,8 +459,7 @@ final class Column {
 
   /** How often each word occurs, without missing values. Empty if there are too many words. */
   Map<String, Integer> counts() {
-    int[] counts = new int[dictionary.size()];
-    Arrays.stream(words).limit(size).forEach(word -> counts[word]++);
+    int[] counts = countsByWord();
     return IntStream.range(1, counts.length)
         .boxed()
         .collect(Collectors.toMap(dictionary::get, word -> counts[word]));
@@ -443,8 +467,19 @@ final class Column {
 
   /** How many cells have a word of some kind. */
   int count(Predicate<String> kind) {
-    Map<String, Integer> counts = counts();
-    return counts.keySet().stream().filter(kind).mapToInt(counts::get).sum();
+    int[] counts = countsByWord();
+    return IntStream.range(1, counts.length)
+        .filter(word -> kind.test(dictionary.get(word)))
+        .map(word -> counts[word])
+        .sum();
+  }
+
+  private int[] countsByWord() {
+    int[] counts = new int[dictionary.size()];
+    for (int row = 0; hasWords() && row < size; row++) {
+      counts[words[row]]++;
+    }
+    return counts;
   }
 
   /** The numbers that seem to stand for missing values, such as -9999. */
@@ -477,7 +512,13 @@ final class Column {
   }
 
   private DoubleSummaryStatistics numbersExcept(DoublePredicate isLeftOut) {
-    return numbers().filter(isLeftOut.negate()).summaryStatistics();
+    DoubleSummaryStatistics others = new DoubleSummaryStatistics();
+    for (int row = 0; row < size; row++) {
+      if (!Float.isNaN(numbers[row]) && !isLeftOut.test(numbers[row])) {
+        others.accept(numbers[row]);
+      }
+    }
+    return others;
   }
 
   private static boolean isUsualCode(double number) {

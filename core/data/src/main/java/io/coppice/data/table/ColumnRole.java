@@ -30,7 +30,7 @@ enum ColumnRole {
   private static final double SECONDS = 1e9;
 
   /** No measurement has so many digits, but phones and accounts do. */
-  private static final double LONG = 1e12;
+  static final double LONG = 1e12;
 
   /** A noun alone, or with a word such as "id". So "days in hospital" is no name. */
   private static final String NOUN =

@@ -18,7 +18,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -121,22 +120,20 @@ public final class ExpectedSchema {
     }
     return numbers.length > texts
             && !column.holdsCodes()
-            && Arrays.stream(numbers).distinct().count() > FEW
+            && Arrays.stream(numbers).distinct().limit(FEW + 1).count() > FEW
         ? Kind.NUMBERS
         : Kind.CODES;
   }
 
   /** The names that at least five people have, and more of them than a run may leave out. */
   private static List<String> frequent(IntFunction<String> names, long[] persons) {
-    Map<String, Long> counts =
-        IntStream.range(0, persons.length)
-            .mapToObj(i -> Map.entry(names.apply(i), persons[i]))
-            .distinct()
-            .collect(Collectors.groupingBy(Map.Entry::getKey, Collectors.counting()));
+    Map<String, Integer> counts =
+        RareValueSuppression.countPeople(persons.length, names, i -> persons[i]);
     double least =
         Math.max(
             RareValueSuppression.MIN_PEOPLE,
-            DataSpec.DEFAULT_LEFT_OUT * Arrays.stream(persons).distinct().count());
+            DataSpec.DEFAULT_LEFT_OUT
+                * IntStream.range(0, persons.length).filter(i -> persons[i] == i).count());
     return counts.keySet().stream()
         .filter(name -> !name.isEmpty() && counts.get(name) >= least)
         .sorted(Labels.BY_NUMBER_OR_NAME)
@@ -171,6 +168,9 @@ public final class ExpectedSchema {
                                 ? "; each has a privacy budget of its own"
                                 : "; if that never changes, write 'identifier: " + name + "'"))
                 .orElse("each sample; if a column identifies people, write 'together: COLUMN'")));
+    if (data.grouping().describesNoPeople()) {
+      lines.put("a person", List.of("none, as data.yaml declares"));
+    }
     lines.values().removeIf(List::isEmpty);
     return lines;
   }

@@ -101,7 +101,8 @@ record FileFormat(
       }
       int skipped = hasHeader() ? headerAt + 1 : dataAt;
       Set<Long> noRows = new HashSet<>();
-      for (long at = skipped; lines.hasNext(); at++) {
+      long at = skipped;
+      for (; lines.hasNext(); at++) {
         Line line = lines.next();
         boolean isNoData = at < dataAt || line.cells().equals(head.cells());
         Optional<String> fault =
@@ -126,7 +127,7 @@ record FileFormat(
               .map(title -> titles.contains(title) ? units.get(titles.indexOf(title)) : "")
               .toList();
       return Optional.of(
-          new TableLayout(source, this, header, own, skipped, noRows, Optional.empty()));
+          new TableLayout(source, this, header, own, skipped, at, noRows, Optional.empty()));
     }
   }
 

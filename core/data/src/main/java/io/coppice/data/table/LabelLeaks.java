@@ -43,7 +43,7 @@ public final class LabelLeaks {
   private static final int CHANCE = 1000;
 
   /** Larger tables are sampled. */
-  private static final int MAX_CELLS = 2_000_000;
+  private static final int MAX_CELLS = 1_000_000;
 
   /** Characters. The advice names all columns anyway. */
   private static final int WIDTH = 100;
@@ -73,7 +73,7 @@ public final class LabelLeaks {
       Arrays.setAll(labels, i -> below(sorted, labels[i]) + below(sorted, Math.nextUp(labels[i])));
     }
     // If people never change their label, their further rows are no further evidence.
-    long[] first = data.sources();
+    long[] first = data.clusters();
     boolean isFixed =
         IntStream.range(0, first.length).allMatch(i -> labels[i] == labels[(int) first[i]]);
     this.samples =
@@ -81,8 +81,11 @@ public final class LabelLeaks {
             .filter(i -> !isFixed || first[i] == i)
             .limit(Math.max(2000, MAX_CELLS / columns))
             .toArray();
+    if (samples.length == MAX_CELLS / columns) {
+      Arrays.sort(samples); // reads memory in order
+    }
     this.persons = new long[data.size()];
-    Arrays.stream(samples).forEach(i -> persons[i] = data.person(i));
+    Arrays.stream(samples).forEach(i -> persons[i] = data.subject(i));
   }
 
   /** Warnings about these columns; none unless the data are a table with a label. */

@@ -9,7 +9,7 @@ import io.coppice.data.SampleGroups;
 import io.coppice.data.Timeline;
 import io.coppice.data.image.Images;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -52,6 +52,12 @@ public final class NamedPeople extends SampleGroups {
    */
   private final Map<Column, Map<String, Integer>> laterRepeats = new LinkedHashMap<>();
 
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Subjects(long[] hashes, BitSet named) {}
+
+  /** Null until somebody asks. */
+  private volatile Subjects subjects;
+
   /** Whether names keep most samples together. Known once there are groups. */
   private boolean areMostlyNamed;
 
@@ -67,6 +73,12 @@ public final class NamedPeople extends SampleGroups {
 
     this.names = names;
     this.person = table.isPresent() ? table.get().person(names) : among(names);
+    if (describesNoPeople() && person.filter(own -> own.role() == ColumnRole.PEOPLE).isPresent()) {
+      throw new DataFormatException(
+          "%s says 'people: none', but %s identifies people. Remove that line or, if the column"
+              + " names machines or other things, add 'together: %2$s'.",
+          table.orElseThrow().options().fileFor(table.get().file()), person.get().title());
+    }
     for (Column column : person.isEmpty() ? names : List.<Column>of()) {
       if (column.agreed().filter(guess -> guess.unique() && !guess.added()).isPresent()
           && !ColumnRole.namesSeries(column.title())
@@ -168,25 +180,47 @@ public final class NamedPeople extends SampleGroups {
   }
 
   @Override
-  public long person(int sample) {
-    return namedBy(sample)
-        .map(column -> name(column, sample))
-        .orElseGet(() -> super.person(sample));
+  public long subject(int sample) {
+    return subjects().hashes[sample];
+  }
+
+  @Override
+  protected boolean isNamed(int sample) {
+    return subjects().named.get(sample);
+  }
+
+  @Override
+  public boolean describesNoPeople() {
+    return table.isPresent() && table.get().options().people().isPresent();
+  }
+
+  /** Two threads may both compute them, with the same result. */
+  private Subjects subjects() {
+    if (subjects == null) {
+      long[] hashes = new long[rows.length];
+      BitSet named = new BitSet();
+      for (int i = 0; i < rows.length; i++) {
+        Optional<Column> column = namedBy(i);
+        hashes[i] = column.isPresent() ? name(column.get(), i) : super.subject(i);
+        named.set(i, column.isPresent() || super.isNamed(i));
+      }
+      subjects = new Subjects(hashes, named);
+    }
+    return subjects;
   }
 
   /** Capital letters and zeros in front make no other person. A missing value names nobody. */
   private long name(Column column, int sample) {
     String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
-    return isMissing(name) ? content(sample) : SplitMix64.seed(name.replaceFirst("^0+", ""));
+    int start = 0;
+    while (name.startsWith("0", start)) {
+      start++;
+    }
+    return isMissing(name) ? content(sample) : SplitMix64.seed(name.substring(start));
   }
 
   private static boolean isMissing(String name) {
     return name.isEmpty() || MissingValues.isNoNumber(name.toLowerCase(Locale.ROOT));
-  }
-
-  @Override
-  protected boolean isNamed(int sample) {
-    return namedBy(sample).isPresent() || super.isNamed(sample);
   }
 
   private Optional<Column> namedBy(int sample) {
@@ -258,12 +292,13 @@ public final class NamedPeople extends SampleGroups {
         notes.addIf(column.missing() > 0, "%,d rows have no %s.", column.missing(), column.name());
       }
     }
-    areMostlyNamed = 2 * Arrays.stream(groups()).distinct().count() <= rows.length;
+    int[] groups = groups();
+    areMostlyNamed =
+        2L * IntStream.range(0, rows.length).filter(i -> groups[i] == i).count() <= rows.length;
     notes.addIf(
         areNamed && table.isPresent(),
         "To group the samples by another column, add 'together: COLUMN' to data.yaml.");
     // Names that change in every other window do not keep the neighbours together.
-    int[] groups = groups();
     long changes = IntStream.range(1, rows.length).filter(i -> groups[i] != groups[i - 1]).count();
     if (2 * changes > rows.length && table.isPresent() && table.get().options().window() > 1) {
       join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));

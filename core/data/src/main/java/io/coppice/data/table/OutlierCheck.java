@@ -12,7 +12,6 @@ import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -35,21 +34,28 @@ final class OutlierCheck {
 
   private static final int MAX_LINES = 2;
 
+  /** A larger table is searched for two units only if a sample of this size shows them. */
+  private static final int SAMPLE = 50_000;
+
   private final Table table;
   private final Column column;
   private final Optional<Column> classes;
+  private final int stride;
 
   /** The rows with a number other than 0. {@link #logs} has the logarithms of their magnitudes. */
   private final int[] rows;
 
   private final double[] logs;
 
-  private OutlierCheck(Table table, Column column, Optional<Column> classes) {
+  private OutlierCheck(Table table, Column column, Optional<Column> classes, int stride) {
     this.table = table;
     this.column = column;
     this.classes = classes;
+    this.stride = stride;
     this.rows =
-        IntStream.range(0, table.rows()).filter(row -> Math.abs(column.number(row)) > 0).toArray();
+        IntStream.iterate(0, row -> row < table.rows(), row -> row + stride)
+            .filter(row -> Math.abs(column.number(row)) > 0)
+            .toArray();
     this.logs =
         Arrays.stream(rows).mapToDouble(row -> Math.log(Math.abs(column.number(row)))).toArray();
   }
@@ -65,9 +71,15 @@ final class OutlierCheck {
           && !DateParts.isOne(column)
           && column.different() > MIN
           && column.filled() >= RareValueSuppression.MIN_COUNTED) {
-        OutlierCheck values = new OutlierCheck(table, column, classes);
+        int stride = Math.ceilDiv(table.rows(), SAMPLE);
+        OutlierCheck values = new OutlierCheck(table, column, classes, stride);
         values
             .twoUnits()
+            .flatMap(
+                where ->
+                    stride == 1
+                        ? Optional.of(where)
+                        : new OutlierCheck(table, column, classes, 1).twoUnits())
             .ifPresentOrElse(
                 where ->
                     notes.warnItem(
@@ -88,8 +100,14 @@ final class OutlierCheck {
   }
 
   private Optional<String> outliers() {
-    long[] persons = LongStream.range(0, table.rows()).toArray();
-    Bounds usual = Bounds.of(column::number, persons).map(this::plausible).orElse(Bounds.NONE);
+    long[] persons = new long[table.rows()];
+    Arrays.setAll(persons, row -> row);
+    Bounds common = Bounds.of(column::number, persons).orElse(Bounds.NONE);
+    if (common.widened().low() <= column.range().getMin()
+        && column.range().getMax() <= common.widened().high()) {
+      return Optional.empty();
+    }
+    Bounds usual = plausible(common);
     Set<Float> codes = column.missingValueCodes();
     int[] far =
         IntStream.range(0, table.rows())
@@ -126,7 +144,8 @@ final class OutlierCheck {
 
   private Optional<String> twoUnits() {
     return rows.length
-            < Math.max(RareValueSuppression.MIN_COUNTED, SchemaSkew.SPARSE * column.filled())
+            < Math.max(
+                RareValueSuppression.MIN_COUNTED, SchemaSkew.SPARSE * column.filled() / stride)
         ? Optional.empty()
         : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
   }

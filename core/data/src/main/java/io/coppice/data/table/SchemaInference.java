@@ -148,7 +148,10 @@ public final class SchemaInference {
       return column.isNumber() ? Kind.NUMBER : Kind.CATEGORY;
     }
     if (column.role().isName()) {
-      return data.personColumn().equals(Optional.of(column.name())) ? Kind.PERSON : Kind.IDENTIFIER;
+      boolean namesPeople =
+          data.personColumn().equals(Optional.of(column.name()))
+              && !data.grouping().describesNoPeople();
+      return namesPeople ? Kind.PERSON : Kind.IDENTIFIER;
     }
     return column.role() == ColumnRole.DATES ? Kind.DATE : Kind.UNUSED;
   }

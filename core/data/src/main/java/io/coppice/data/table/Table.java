@@ -4,6 +4,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.NearMiss;
 import io.coppice.common.Numbers;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
@@ -49,6 +50,13 @@ public final class Table {
 
   /** If a larger share of a column is outside its schema, the schema is probably wrong. */
   private static final double MANY_OUTSIDE = 0.1;
+
+  /** What checks and runs need for each row, besides its cells. */
+  private static final int BYTES_PER_ROW = 150;
+
+  private static final int BYTES_PER_CELL = Float.BYTES + Integer.BYTES;
+  private static final int CHECKED_ROWS = 256;
+  private static final int MIN_CHECKED_CELLS = 100_000;
 
   private final TableOptions options;
 
@@ -450,11 +458,33 @@ public final class Table {
    * @param line its number in the file
    */
   void endRow(long line) {
-    if (rows == lines.length) {
-      lines = Arrays.copyOf(lines, rows * 2);
+    if (rows % CHECKED_ROWS == 0) { // texts take further memory
+      checkMemory(rows, 0);
     }
     lines[rows++] = line;
     position++;
+    expect(1);
+  }
+
+  /**
+   * Makes room for further rows. Arrays that grow step by step would leave three times their size
+   * as garbage.
+   *
+   * @throws DataFormatException if the memory is too small
+   */
+  void expect(long further) {
+    if (rows + further > lines.length) {
+      long room = Math.max(rows + further + 1, lines.length * 3L / 2);
+      checkMemory(room, (room - rows) * BYTES_PER_CELL * all.size());
+      lines = Arrays.copyOf(lines, Math.toIntExact(room));
+      targets.forEach(column -> column.reserve(lines.length));
+    }
+  }
+
+  private void checkMemory(long count, long bytes) {
+    if (count * all.size() >= MIN_CHECKED_CELLS) {
+      HeapGuard.check(parts.getLast().file().toString(), bytes + count * BYTES_PER_ROW);
+    }
   }
 
   /** Counts a line without data. */
@@ -512,6 +542,7 @@ public final class Table {
    * @throws DataFormatException if there are none
    */
   public Dataset build() {
+    all.values().forEach(Column::finish);
     if (!mapping().isForNewRows()) {
       ChangeLog.check(this);
     }

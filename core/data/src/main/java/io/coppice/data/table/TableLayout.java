@@ -32,6 +32,7 @@ import java.util.stream.Stream;
  * @param header names of the columns; empty for those without a name
  * @param units that follow the numbers of each column, such as "cm"; empty for most
  * @param skipped lines before the first row of data
+ * @param rows at least as many as there are
  * @param noRows numbers of the lines below that hold something else than data
  * @param classLine a line with few different cells, like the classes of a table on its side
  */
@@ -41,6 +42,7 @@ record TableLayout(
     List<String> header,
     List<String> units,
     long skipped,
+    long rows,
     Set<Long> noRows,
     Optional<Long> classLine) {
 
@@ -205,6 +207,7 @@ record TableLayout(
     private final boolean[] isRepeated;
     private final Set<Long> noRows = new HashSet<>();
     private final Set<FileFormat.Quirk> quirks = EnumSet.noneOf(FileFormat.Quirk.class);
+    private int rows;
     private boolean hasSubheader;
     private List<String> units;
     private Notation notation;
@@ -289,7 +292,7 @@ record TableLayout(
               unique,
               units,
               quirks);
-      return new TableLayout(source, found, unique, units, skipped, noRows, classLine);
+      return new TableLayout(source, found, unique, units, skipped, rows + 1L, noRows, classLine);
     }
 
     private static boolean hasClasses(Line line) {
@@ -302,7 +305,6 @@ record TableLayout(
       Line first = lines.get(top);
       List<Long> repeated = new ArrayList<>(); // files were put together
       Line tooWide = null;
-      int rows = 0;
       try (Stream<Line> whole = source.read()) {
         for (Iterator<Line> rest = whole.skip(top + 1L).iterator(); rest.hasNext(); rows++) {
           Line line = rest.next();
@@ -326,7 +328,7 @@ record TableLayout(
         }
       }
       if (tooWide != null) {
-        checkFewAreTooWide(tooWide, rows);
+        checkFewAreTooWide(tooWide);
       }
       return repeated;
     }
@@ -342,7 +344,7 @@ record TableLayout(
       }
     }
 
-    private void checkFewAreTooWide(Line first, int rows) {
+    private void checkFewAreTooWide(Line first) {
       String problem =
           format(
               "%s:%d has %d cells, but there are %d columns.",

@@ -45,6 +45,8 @@ import org.yaml.snakeyaml.reader.UnicodeReader;
  * @param together a column that names people or things
  * @param identifier a column that names each person in the same way in all exports, so that the
  *     privacy budget can count per person. It also keeps rows together
+ * @param people "none" if the rows describe no people, so that each sample counts for the minimum
+ *     sizes of a run without noise
  * @param keep columns that are features, although they look like names, dates or row numbers
  * @param window rows of a time series that make one sample; 1 if every row is one
  * @param stride rows from one window to the next
@@ -64,6 +66,7 @@ public record TableOptions(
     List<String> ignore,
     Optional<String> together,
     Optional<String> identifier,
+    Optional<String> people,
     List<String> keep,
     Integer window,
     Integer stride,
@@ -93,6 +96,10 @@ public record TableOptions(
         identifier.isEmpty() || together.isEmpty() || together.equals(identifier),
         "identifier names people already; leave together out.");
     together = identifier.isPresent() ? identifier : together;
+    checkArgument(people.orElse("none").equals("none"), "people must be none, or left out.");
+    checkArgument(
+        people.isEmpty() || identifier.isEmpty(),
+        "identifier names people, so it contradicts 'people: none'; use together instead.");
     keep = all(keep);
     gaps = all(gaps);
     ranges = all(ranges);
@@ -282,6 +289,7 @@ public record TableOptions(
         ignore,
         together,
         identifier,
+        people,
         keep,
         window,
         stride,
@@ -335,6 +343,7 @@ public record TableOptions(
             .toList(),
         window > 1 ? cells.together : own.together,
         Optional.empty(),
+        Optional.empty(),
         window > 1 ? cells.keep : List.of(),
         window,
         1,
@@ -358,7 +367,7 @@ public record TableOptions(
         ? format(
             "There is no option %s; choose from label, ignore, together, identifier, keep, window,"
                 + " stride, gaps, predict, ranges, encoding, separator, decimal, header, columns,"
-                + " words, classes, missing, schema, origin, interval.",
+                + " words, classes, missing, schema, origin, interval, people.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
   }

@@ -105,6 +105,7 @@ public final class TableReader {
       TableLayout layout = layout(file, fields, table);
       table.formats().put(file.getFileName().toString(), layout.fileFormat());
       table.begin(file, file + ":", layout.header());
+      table.expect(layout.rows());
       layout.classLine().ifPresent(line -> table.classLines().add(file + ":" + line));
       List<Long> empty = new ArrayList<>();
       try (Stream<Line> lines = layout.lines().read()) {

@@ -6,6 +6,7 @@ import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Bounds;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -33,10 +34,10 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
+import java.util.function.Consumer;
 import java.util.function.DoubleUnaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
  * Suggests what a run should do with each column of a table, and tells people what they should
@@ -104,23 +105,17 @@ final class TableReview {
     samples.classes().remark().ifPresent(notes::add);
     samples.classes().noteGuess(samples.table().options(), labels, notes);
 
-    for (String name : names) {
-      Column column = samples.table().find(name).orElseThrow();
-      Optional<String> unusable = unusable(column);
-      Optional<ColumnSchema> stated =
-          column.declared().filter(own -> own.isComplete() && column.role() == ColumnRole.VALUES);
-      if (stated.isPresent()
-          && (unusable.isPresent() || !column.isNumber() || column.different() < 2)) {
-        features.add(stated.get().feature(column.title(), samples.table().options()));
-      } else {
-        unusable.ifPresentOrElse(reason -> ignore(column, reason), () -> use(column));
-      }
-    }
-    if (features.isEmpty()) {
-      throw new DataFormatException(
-          "%s has no column to learn from: %s. %s",
-          samples.table().file(), DataSpec.listed(reasons), KEEP);
-    }
+    review(
+        column ->
+            stated(column)
+                .filter(
+                    _ ->
+                        !column.isNumber()
+                            || column.different() < 2
+                            || unusable(column).isPresent())
+                .ifPresentOrElse(
+                    own -> features.add(own.feature(column.title(), samples.table().options())),
+                    () -> use(column)));
     int[] ids = labels.ids();
     long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
     notes.warnIf(
@@ -137,6 +132,29 @@ final class TableReview {
     return DataSpec.ofColumns(label, features, ignored)
         .withLabelGaps(
             samples.classes().column().map(own -> own.missingValues().listed()).orElse(List.of()));
+  }
+
+  /** The columns that {@link #propose} would use. This is far quicker. */
+  List<String> usedColumns() {
+    review(_ -> {});
+    return names.stream().filter(name -> !ignored.contains(name)).toList();
+  }
+
+  private void review(Consumer<Column> ifUsed) {
+    for (String name : names) {
+      Column column = samples.table().find(name).orElseThrow();
+      Optional<String> unusable = stated(column).isPresent() ? Optional.empty() : unusable(column);
+      unusable.ifPresentOrElse(reason -> ignore(column, reason), () -> ifUsed.accept(column));
+    }
+    if (ignored.size() == names.size()) {
+      throw new DataFormatException(
+          "%s has no column to learn from: %s. %s",
+          samples.table().file(), DataSpec.listed(reasons), KEEP);
+    }
+  }
+
+  private static Optional<ColumnSchema> stated(Column column) {
+    return column.declared().filter(own -> own.isComplete() && column.role() == ColumnRole.VALUES);
   }
 
   /** The rows of samples, each once. */
@@ -163,7 +181,11 @@ final class TableReview {
     }
 
     if (column.isNumber() && different > 1) {
-      boolean varies = isTiny() || Arrays.stream(usual(column)).distinct().limit(2).count() == 2;
+      boolean varies =
+          isTiny()
+              || Bounds.of(i -> column.number(rows[i]), persons)
+                  .filter(common -> common.low() < common.high())
+                  .isPresent();
       return varies ? Optional.empty() : Optional.of("too few people differ from the others");
     }
     if (different > MAX_NUMERALS
@@ -222,11 +244,11 @@ final class TableReview {
     if (people.column().isEmpty() || !column.hasWords()) {
       return column.counts();
     }
-    return IntStream.range(0, samples.starts().length)
-        .filter(i -> column.word(samples.lastRow(i)) != Column.EMPTY)
-        .mapToObj(i -> Map.entry(column.text(samples.lastRow(i)), people.person(i)))
-        .distinct()
-        .collect(Collectors.toMap(Map.Entry::getKey, _ -> 1, Integer::sum));
+    Map<String, Integer> counts =
+        RareValueSuppression.countPeople(
+            samples.starts().length, i -> column.text(samples.lastRow(i)), people::person);
+    counts.remove("");
+    return counts;
   }
 
   private void ignore(Column column, String reason) {

@@ -11,7 +11,6 @@ import io.coppice.data.Notes;
 import io.coppice.data.SampleGroups;
 import io.coppice.data.Samples;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -289,11 +288,19 @@ public record TableSamples(
         .with(names, labelled.shares(names));
   }
 
+  /** The features and the label that a run on these labelled samples would read by default. */
+  public List<String> usedColumns(Dataset labelled) {
+    List<String> features =
+        new TableReview(this, labelled, labelled.grouping(), new Notes()).usedColumns();
+    return Stream.concat(features.stream(), label().stream()).toList();
+  }
+
   /** A row for each of the {@link Dataset#sources} of a view. */
   int[] firstRows(Dataset data) {
-    return Arrays.stream(data.sources())
-        .distinct()
-        .mapToInt(i -> lastRow(data.position((int) i)))
+    long[] sources = data.sources();
+    return IntStream.range(0, sources.length)
+        .filter(i -> sources[i] == i)
+        .map(i -> lastRow(data.position(i)))
         .toArray();
   }
 

@@ -15,6 +15,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -129,6 +130,8 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
             .allowExtraFields(true)
             .allowMissingFields(true)
             .allowExtraCharsAfterClosingQuote(true);
+    // In this form, split needs no regular expression.
+    String quoted = (Character.isLetterOrDigit(separator) ? "" : "\\") + separator;
     return new Lines() {
       @Override
       public Path file() {
@@ -158,6 +161,9 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
       }
 
       private List<String> cells(String record) {
+        if (record.indexOf('"') < 0) { // a parser for each line would take most of the time
+          return Arrays.asList(record.split(quoted, -1));
+        }
         try {
           List<String> cells =
               parser.ofCsvRecord(record + "\n").stream()

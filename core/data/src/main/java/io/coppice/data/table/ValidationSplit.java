@@ -80,7 +80,7 @@ public record ValidationSplit(
    */
   public ValidationSplit fittedTo(Dataset read, boolean mayUseTime) {
     Dataset table = read.hasClasses() ? read.labelled() : read;
-    if (table.people() < MIN_PEOPLE) {
+    if (table.subjects() < MIN_PEOPLE) {
       Set<Long> all = new TreeSet<>(trained);
       IntStream.range(0, read.size()).mapToLong(hashes(read)).forEach(all::add);
       return new ValidationSplit(key, columns, share, period, all);
@@ -136,7 +136,7 @@ public record ValidationSplit(
         IntStream.range(0, table.size())
             .filter(
                 i ->
-                    seen.add(table.person(i))
+                    seen.add(table.subject(i))
                         && ranks[i] < MAX_SHARE
                         && !trained.contains(hashes.applyAsLong(i)))
             .boxed()
@@ -220,7 +220,7 @@ public record ValidationSplit(
     return i ->
         keyed(
             table.isNamed(i) || cells.isEmpty()
-                ? table.person(i)
+                ? table.subject(i)
                 : cells.get().applyAsLong(table.position(i)));
   }
 

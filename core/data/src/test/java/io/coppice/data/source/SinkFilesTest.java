@@ -160,6 +160,6 @@ class SinkFilesTest {
   @Test
   void aTopicGetsTheCommandThatExportsIt() {
     assertThatThrownBy(() -> Datasets.open(Path.of("kafka://localhost:9092/stays"), Split.TRAIN))
-        .hasMessageContaining("--bootstrap-server localhost:9092 --topic stays --from-beginning");
+        .hasMessageContaining("coppice data pull kafka://localhost:9092/stays --rows latest");
   }
 }

@@ -50,6 +50,20 @@ class SampleGroupsTest {
     assertThat(few.subset(new int[] {3}).person(0)).isEqualTo(all.person(24));
   }
 
+  @ParameterizedTest
+  @CsvSource({"C, 70000", "0, 11000", "400000000000, 11000"})
+  void peopleAreRecognisedInALargeTable(String prefix, int cards) throws IOException {
+    Dataset all =
+        open(
+            write(
+                "a.csv",
+                "cardholder,amount,label",
+                2 * cards,
+                i -> prefix + (100_000 + i / 2) + "," + i % 499 + "," + i % 2));
+    assertThat(all.personColumn()).contains("cardholder");
+    assertThat(all.people()).isEqualTo(cards);
+  }
+
   @Test
   void withoutNamesAPersonIsTheContent() throws IOException {
     Dataset all = open(write("a.csv", "id,site,x,label", 90, i -> i + ",north," + i / 2 + ".5,a"));

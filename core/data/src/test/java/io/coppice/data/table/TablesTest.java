@@ -246,11 +246,11 @@ class TablesTest {
     Column beside = new Column("file", true);
     Column alone = new Column("file", false);
     for (int i = 0; i < 70_000; i++) {
-      beside.add(i + ".png", Float.NaN);
-      alone.add(i + ".png", Float.NaN);
+      beside.add(String.valueOf(i), i);
+      alone.add(String.valueOf(i), i);
     }
-    assertThat(beside.dictionary().get(beside.word(3))).isEqualTo("3.png");
-    assertThat(beside.dictionary().get(beside.word(69_999))).isEqualTo("69999.png");
+    assertThat(beside.dictionary().get(beside.word(3))).isEqualTo("3");
+    assertThat(beside.dictionary().get(beside.word(69_999))).isEqualTo("69999");
     assertThat(alone.hasWords()).isFalse();
   }
 

@@ -186,7 +186,7 @@ public final class Predictions {
    */
   public List<Bias> biases() {
     int[] labelled = labelled();
-    long[] sources = inputs.sources();
+    long[] sources = inputs.clusters();
     List<Bias> found = new ArrayList<>();
     for (int output = 0; labelled.length > 0 && output < values[0].length; output++) {
       int c = output;
@@ -357,7 +357,7 @@ public final class Predictions {
 
   /** McNemar's statistic, on the summed differences of each person. */
   private double standardErrors(IntToDoubleFunction difference) {
-    long[] sources = inputs.sources();
+    long[] sources = inputs.clusters();
     Map<Long, Double> excess = new HashMap<>();
     for (int i : labelled()) {
       excess.merge(sources[i], difference.applyAsDouble(i), Double::sum);

@@ -277,7 +277,7 @@ public record Personalisation(
     Scores known = scores(common, parts.test());
     double onKnown = known.of(known.outputs(trial.model(), common.mask()));
     double chance = 1 / Math.sqrt(parts.test().size()); // two standard errors of a score
-    boolean areTooFew = areOthers(tested, train) && tested.people() < MIN_PEOPLE;
+    boolean areTooFew = areOthers(tested, train) && tested.subjects() < MIN_PEOPLE;
     BiPredicate<Optional<Interval>, Double> wins =
         (gain, score) ->
             !areTooFew
@@ -299,9 +299,9 @@ public record Personalisation(
 
   /** The share of the tested samples whose named people are in the training data, or are not. */
   private static double named(Dataset tested, Dataset train, boolean areKnown) {
-    Set<Long> known = IntStream.range(0, train.size()).mapToObj(train::person).collect(toSet());
+    Set<Long> known = IntStream.range(0, train.size()).mapToObj(train::subject).collect(toSet());
     return IntStream.range(0, tested.size())
-            .filter(i -> tested.isNamed(i) && known.contains(tested.person(i)) == areKnown)
+            .filter(i -> tested.isNamed(i) && known.contains(tested.subject(i)) == areKnown)
             .count()
         / (double) tested.size();
   }
