@@ -27,6 +27,7 @@ import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -57,6 +58,9 @@ public final class LocalDataSource implements PartnerData {
   /** The notes of runs on the newest data. Later runs do not repeat them. */
   private final Set<Diagnostic> told = new HashSet<>();
 
+  /** Whether the owner's files need an answer before they count as consent. */
+  private boolean asksOwner;
+
   private AgentData newest;
   private ExpectedSchema schema;
 
@@ -79,6 +83,14 @@ public final class LocalDataSource implements PartnerData {
   /** Why the machine failed the last reading, which is then retried; null if it did not. */
   private String outage;
 
+  /** When the newest data were written. */
+  private volatile Instant writtenAt;
+
+  /** Whether the newest data, and the files, are known to hold erased rows. */
+  private volatile boolean isErasedInMemory;
+
+  private volatile boolean isErasedInFiles;
+
   /**
    * For an owner who answers questions: tells what it has read, and how runs may use it.
    *
@@ -86,6 +98,7 @@ public final class LocalDataSource implements PartnerData {
    */
   public LocalDataSource(PartnerHome home, Path path, Consumer<Diagnostic> say) {
     this(home, path, () -> AgentData.of(read(home, path, say)), say);
+    asksOwner = true;
   }
 
   /**
@@ -105,6 +118,7 @@ public final class LocalDataSource implements PartnerData {
     interval =
         Duration.ofNanos(
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
+    writtenAt = lastWrite();
     newest = reader.get();
     schema = new ExpectedSchema(newest.train());
   }
@@ -132,7 +146,35 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
+  /** An edit of the options makes no row younger. */
+  private Instant lastWrite() {
+    Path own = home.directory().toAbsolutePath().normalize();
+    Path all = path.toAbsolutePath().normalize();
+    try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
+      return Instant.ofEpochMilli(
+          files
+              .filter(file -> all.startsWith(own) || !file.startsWith(own))
+              .filter(file -> Files.isRegularFile(file) && !file.endsWith("data.yaml"))
+              .mapToLong(file -> file.toFile().lastModified())
+              .max()
+              .orElse(0));
+    } catch (IOException | UncheckedIOException e) {
+      return Instant.EPOCH; // the reader says what is wrong
+    }
+  }
+
+  /** Tells the owner how old the data are, because a dead export job is otherwise invisible. */
+  public String aboutAge() {
+    Duration age = Duration.between(writtenAt, Instant.now());
+    return "Your data are %s old."
+        .formatted(
+            age.toDays() > 1
+                ? Figures.count(age.toDays(), "day")
+                : age.toHours() > 0 ? Figures.count(age.toHours(), "hour") : "less than an hour");
+  }
+
   private static Dataset read(PartnerHome home, Path path, Consumer<Diagnostic> say) {
+    Datasets.progress(path).ifPresent(say);
     Dataset data = new SchemaStore(home).readAsked(path);
     Dataset usable = usable(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
@@ -205,7 +247,7 @@ public final class LocalDataSource implements PartnerData {
           return true;
         }
       }
-      if (now != stampInUse && hasNewestOptions()) {
+      if (now != stampInUse && hasNewestOptions() && !isErasedInMemory) {
         say.accept(
             Diagnostic.info(
                 "Run %s starts with your earlier data: %s %s.",
@@ -213,6 +255,29 @@ public final class LocalDataSource implements PartnerData {
       }
       return false;
     }
+  }
+
+  /**
+   * Takes note that the source of the files has erased rows. No run gets data that still hold them.
+   *
+   * @param isRemoved whether they are gone from the files
+   */
+  public void onErasure(boolean isRemoved) {
+    synchronized (reading) {
+      long now = stamp();
+      synchronized (this) {
+        earlier = null;
+        isErasedInMemory = !isRemoved || now != stampInUse;
+        isErasedInFiles = !isRemoved;
+      }
+      if (isRemoved && isErasedInMemory) {
+        readAgain(now);
+      }
+    }
+  }
+
+  public boolean holdsErasedRows() {
+    return isErasedInMemory;
   }
 
   private boolean readAgain(long stamp) {
@@ -232,9 +297,11 @@ public final class LocalDataSource implements PartnerData {
     } catch (DataFormatException | UserError e) {
       outage = isOutage(e) ? e.getMessage() : null;
       if (!e.getMessage().equals(known)) {
+        String effect =
+            isErasedInMemory ? "No run gets your data: " : "Your earlier data stay in use: ";
         say.accept(
             optionsRead.equals(optionsInUse)
-                ? Diagnostic.info("Your earlier data stay in use: " + e.getMessage())
+                ? Diagnostic.info(effect + e.getMessage())
                 : Diagnostic.warning(
                     "options-unusable",
                     "No run gets your data until your new options can be applied: "
@@ -265,6 +332,9 @@ public final class LocalDataSource implements PartnerData {
     if (!hidden(earlier).containsAll(hidden(data))) {
       earlier = null; // they would still show the column
     }
+    earlier = isErasedInMemory ? null : earlier;
+    isErasedInMemory = isErasedInFiles;
+    writtenAt = lastWrite();
     newest = data;
     told.clear();
     schema = new ExpectedSchema(data.train());
@@ -279,9 +349,7 @@ public final class LocalDataSource implements PartnerData {
     try {
       Optional<String> label = run.dataSpec().label();
       Datasets.Parts parts =
-          newest().areResizable()
-              ? Datasets.partsWith(newest(), path, label)
-              : Datasets.parts(path, label);
+          Datasets.partsWith(newest().labelledBy(label, run.dataSpec().target()), path, label);
       if (parts.isHeldOut()) {
         return Optional.empty();
       }
@@ -335,6 +403,7 @@ public final class LocalDataSource implements PartnerData {
     }
     boolean hasNoise = run.hasDifferentialPrivacy();
     AgentData data = fitting(run);
+    checkUsable(run, data.train());
     Optional<AgentData.Split> split =
         Optional.of(data.train()).filter(_ -> run.holdsOut()).map(table -> split(run, table));
     return new AgentData(
@@ -346,6 +415,21 @@ public final class LocalDataSource implements PartnerData {
                 ? describe(run, data.train(), fitted)
                 : choose(run, data.train(), fitted, split),
         split);
+  }
+
+  private void checkUsable(RunDefinition run, Dataset data) {
+    if (isErasedInMemory) {
+      throw new DataFormatException(
+          "Your copy of %s still holds erased rows. Runs continue once a new export was read.",
+          path);
+    }
+    if (asksOwner
+        && data.grouping().describesNoPeople()
+        && !run.hasDifferentialPrivacy()
+        && !home.answer(PartnerHome.NO_PEOPLE).orElse(false)) {
+      throw new DataFormatException(
+          "data.yaml says 'people: none', which needs your consent. To give it, run 'coppice join' in a terminal.");
+    }
   }
 
   private AgentData.Split split(RunDefinition run, Dataset data) {
@@ -447,6 +531,16 @@ public final class LocalDataSource implements PartnerData {
         ofTraining.map(guard -> guard.choose(split.get().training(cohort))).orElse(cohort);
     Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, training));
     boolean counts = run.countsRawValues();
+    if (data.personColumn().isPresent() && data.people() < MIN) {
+      tell(
+          run,
+          Diagnostic.warning(
+              "too-few-people",
+              "You have %d people, but a run without noise needs %d.%s",
+              data.people(),
+              MIN,
+              data.aboutPeople()));
+    }
     tellWaiting("Run " + run.id(), chosen, counts ? usable(data) : fitted, say);
     if (counts ? mayCount(run, chosen) : mayTrain(run, data, chosen)) {
       all.remember(cohort); // otherwise the agent stays away

@@ -67,6 +67,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The question whether the operator may choose the settings of runs without noise. */
   public static final String ANY_RECIPE = "any-recipe.json";
 
+  /** The question whether the rows describe no people. It is open until the answer is yes. */
+  public static final String NO_PEOPLE = "no-people.json";
+
   /** The question whether runs need differential privacy. */
   private static final String NOISE = "noise.json";
 
@@ -304,6 +307,13 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public void openNoiseQuestion() {
     if (storedNoise().isEmpty()) {
       writeJson(NOISE, new Noise(noise() == Need.REQUIRED ? Need.REQUIRED : Need.UNANSWERED));
+    }
+  }
+
+  /** Opens the question {@link #NO_PEOPLE}, or forgets its answer if the declaration is gone. */
+  public void noteDeclaration(boolean describesNoPeople) {
+    if (describesNoPeople != answer(NO_PEOPLE).isPresent()) {
+      write(NO_PEOPLE, describesNoPeople ? JSON.valueToTree(new Answer(false)) + "\n" : "");
     }
   }
 

@@ -47,6 +47,7 @@ public record SchemaStore(PartnerHome home) {
     if (!added.equals(before.map(AgreedSchema::added).orElse(List.of()))) {
       data = Datasets.openAs(path, found); // so that the columns know it
     }
+    data = data.noting(before.flatMap(found.get()::shrinkageSince).stream().toList());
     if (!found.equals(before)) {
       data = data.noting(store(found.get()));
     }

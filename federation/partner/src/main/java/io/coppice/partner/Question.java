@@ -51,6 +51,12 @@ public sealed interface Question {
   record Noise() implements Question {}
 
   /**
+   * Does the owner confirm {@code people: none} in its data.yaml, which it may have copied from
+   * somebody else? Sums without noise may then show single machines.
+   */
+  record NoPeople() implements Question {}
+
+  /**
    * For the owner of a trainer, on the first day: may the operator bring the initial weights, and
    * choose the settings? Without noise, crafted ones can make a sum show samples.
    */

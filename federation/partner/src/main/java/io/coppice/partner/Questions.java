@@ -88,6 +88,16 @@ final class Questions {
     return true;
   }
 
+  /** Asks the owner to confirm that its rows describe no people, if its data.yaml says so. */
+  private void askNoPeople() {
+    if (home.answer(PartnerHome.NO_PEOPLE).equals(Optional.of(false))) {
+      askOnce(
+          List.of(PartnerHome.NO_PEOPLE),
+          new Question.NoPeople(),
+          yes -> home.remember(PartnerHome.NO_PEOPLE, yes));
+    }
+  }
+
   /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
   void askFirst(boolean allowsOpenRuns, boolean hasTrainer) throws InterruptedException {
     if (!home.hasConsented()) {
@@ -106,6 +116,7 @@ final class Questions {
       }
       agree(partners, former);
       home.remember(PartnerHome.CONSENT, true);
+      askNoPeople();
     }
     if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
       home.rememberTrust(isYes(new Question.OperatorWeights()));
@@ -163,6 +174,7 @@ final class Questions {
             }
           });
     }
+    askNoPeople();
     for (RunState state : unfinished(runs)) {
       RunDefinition run = state.run();
       settle(run, new RunFacts.Review());

@@ -37,6 +37,7 @@ public final class TerminalApprover implements Approver {
           case Question.Participation first -> explain(first);
           case Question.Renewal _ -> explainRenewal();
           case Question.Noise _ -> explainNoise();
+          case Question.NoPeople _ -> explainNoPeople();
           case Question.Recipe run -> explain(run);
           case Question.Network network -> explain(network);
           case Question.Limit limit -> explain(limit);
@@ -82,6 +83,17 @@ public final class TerminalApprover implements Approver {
                partner has left.\
         """);
     return "Do runs need differential privacy?";
+  }
+
+  private String explainNoPeople() {
+    out.println(
+        """
+
+        Your data.yaml says 'people: none'. Runs without differential privacy then need 50 samples
+        instead of 50 people. So their sums can reveal the readings and faults of a single machine,
+        and when it was added or removed. Say no if a row can be traced to a person, such as a driver.\
+        """);
+    return "Do your rows describe no people, and do you accept that?";
   }
 
   private String explain(Question.Recipe run) {

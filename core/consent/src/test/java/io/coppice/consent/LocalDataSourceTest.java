@@ -1,0 +1,189 @@
+package io.coppice.consent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.data.Dataset;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.source.Datasets;
+import io.coppice.planner.Facts;
+import io.coppice.planner.RunPlanner;
+import io.coppice.run.RunDefinition;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Exports that change under a partner, and tables without people. */
+class LocalDataSourceTest {
+
+  private static final String STAYS = "patient,age,creatinine,ward,label";
+
+  @TempDir private Path directory;
+  private final List<Diagnostic> said = new ArrayList<>();
+  private final Random random = new Random(1);
+  private Clinic clinic;
+  private PartnerHome home;
+  private Path file;
+
+  @BeforeEach
+  void openClinic() throws IOException {
+    clinic = new Clinic(directory, "");
+    home = new PartnerHome("partner-b", Files.createDirectories(directory.resolve("other")));
+    file = directory.resolve("table.csv");
+  }
+
+  private void export(String header, int rows, IntFunction<String> row) throws IOException {
+    Files.write(
+        file, Stream.concat(Stream.of(header), IntStream.range(0, rows).mapToObj(row)).toList());
+  }
+
+  private static String stay(int i) {
+    return "P%d,%d,%d.5,%s,%s"
+        .formatted(i, 20 + i % 61, i % 37, i % 2 == 0 ? "up" : "down", i % 3 == 0 ? "ill" : "well");
+  }
+
+  private LocalDataSource start() {
+    LocalDataSource data = new LocalDataSource(home, file, said::add);
+    home.remember(PartnerHome.CONSENT, true);
+    return data;
+  }
+
+  private List<String> warnings() {
+    return said.stream().filter(Diagnostic::isWarning).map(Diagnostic::text).toList();
+  }
+
+  private RunDefinition run(LocalDataSource data, String... settings) {
+    Facts facts = Clinic.COALITION.with(new Facts.Data(data.newest(), data.newest().spec()));
+    return clinic.define("run", RunPlanner.plan(Clinic.given(settings), facts).definition());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aShrunkExportIsNamedAndUsed(boolean restarts) throws IOException {
+    export(STAYS, 1500, LocalDataSourceTest::stay);
+    LocalDataSource data = start();
+    export(STAYS, 100, LocalDataSourceTest::stay);
+    if (restarts) {
+      data = start();
+    } else {
+      data.refresh();
+      data.refresh();
+    }
+    assertThat(warnings()).anyMatch(line -> line.contains("from 1,500 to 100 rows"));
+    assertThat(data.newest().size()).isEqualTo(100);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'\\d+\\.5', '', creatinine",
+    "'up|down', NA, ward",
+    "'(creatinine|\\d+\\.5),', '', creatinine",
+    "'P\\d+', '', patient"
+  })
+  void aLostColumnIsNamedAtOnce(String cells, String now, String title) throws IOException {
+    export(STAYS, 200, LocalDataSourceTest::stay);
+    LocalDataSource data = start();
+    assertThat(warnings()).isEmpty();
+    Files.writeString(file, Files.readString(file).replaceAll(cells, now));
+    data.refresh();
+    data.refresh();
+    assertThat(warnings()).anyMatch(line -> line.contains("nearly empty: " + title + "."));
+  }
+
+  @Test
+  void anEditOfTheOptionsMakesNoExportYounger() throws IOException {
+    export(STAYS, 200, LocalDataSourceTest::stay);
+    Files.setLastModifiedTime(file, FileTime.from(Instant.now().minus(Duration.ofDays(3))));
+    assertThat(start().aboutAge()).isEqualTo("Your data are 3 days old.");
+  }
+
+  @Test
+  void noRunGetsRowsThatAreKnownToBeErased() throws IOException {
+    export(STAYS, 200, LocalDataSourceTest::stay);
+    LocalDataSource data = start();
+    RunDefinition run = run(data, "privacy.epsilon=3");
+    data.onErasure(false);
+    clinic.options("keep: [age]"); // reads the same rows again
+    data.refresh();
+    assertThat(data.refresh()).isTrue();
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("erased rows");
+
+    export("another,table", 199, i -> i + ",1");
+    data.onErasure(true);
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("erased rows");
+
+    export(STAYS, 199, LocalDataSourceTest::stay);
+    data.refresh();
+    data.refresh();
+    assertThat(data.samplesFor(run).train().size()).isEqualTo(199);
+  }
+
+  private void exportMachines(String title, int machines) throws IOException {
+    int rows = 1920 / machines;
+    export(
+        title + ",x,label",
+        1920,
+        i ->
+            "M%03d,%.3f,%s"
+                .formatted(i / rows, random.nextGaussian(), i / rows % 2 == 0 ? "sound" : "worn"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {12, 4})
+  void machinesAreNoPeopleOnceTheOwnerSaysSo(int machines) throws IOException {
+    exportMachines("machine", machines);
+    clinic.options("window: 8\ntogether: machine");
+    assertThatThrownBy(this::start)
+        .hasMessageContaining("has " + machines + " samples of different people")
+        .hasMessageContaining("'people: none'")
+        .hasMessageNotContaining("keep");
+
+    clinic.options("window: 8\npeople: none" + (machines < 10 ? "\ntogether: machine" : ""));
+    LocalDataSource data = start();
+    RunDefinition run = run(data);
+    home.noteDeclaration(true);
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
+    home.remember(PartnerHome.NO_PEOPLE, true);
+    Dataset used = data.samplesFor(run).preprocess(run).train();
+    assertThat(RareValueSuppression.people(used)).isEqualTo(240);
+    assertThat(RareValueSuppression.protect(used).size()).isEqualTo(240);
+    // Noise still protects whole machines, because one more row shifts all later windows.
+    assertThat(data.newest().records().length).isEqualTo(machines);
+
+    home.noteDeclaration(false);
+    assertThat(home.answer(PartnerHome.NO_PEOPLE)).isEmpty();
+  }
+
+  @Test
+  void machinesStillSeparateTestData() throws IOException {
+    exportMachines("machine", 12);
+    clinic.options("window: 8\npeople: none");
+    Datasets.Parts parts = Datasets.parts(file, Optional.empty());
+    assertThat(parts.train().subjects() + parts.test().subjects()).isEqualTo(12);
+    assertThat(parts.train().spec().ignored()).containsExactly("machine");
+  }
+
+  @Test
+  void aTableWithPatientsDescribesPeople() throws IOException {
+    exportMachines("patient", 12);
+    clinic.options("people: none");
+    assertThatThrownBy(this::start).hasMessageContaining("but patient identifies people");
+  }
+}
