@@ -82,9 +82,11 @@ public final class Coppice implements Callable<Integer> {
     } catch (NoClassDefFoundError e) {
       LogFile.record(e);
       System.err.printf(
-          "'coppice %s' needs libraries that are not in the archive for partners, which works only"
+          "%s needs libraries that are not in the archive for partners, which works only"
               + " through a relay: take the archive coppice-VERSION-PLATFORM.tar.gz.%n",
-          args[0]);
+          String.join(" ", args).contains("kafka://")
+              ? "A Kafka topic"
+              : "'coppice " + args[0] + "'");
       System.exit(Subcommand.FAILED);
     }
   }

@@ -1,8 +1,11 @@
 package io.coppice.console;
 
+import static io.coppice.console.data.SnapshotOptions.isTopic;
+
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
+import io.coppice.console.data.SnapshotOptions;
 import io.coppice.console.join.BootService;
 import io.coppice.console.join.TerminalApprover;
 import io.coppice.partner.PartnerEvent;
@@ -21,6 +24,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -32,7 +36,9 @@ final class JoinCommand extends Subcommand {
   private Path invitationFile;
 
   @Option(names = "--data", paramLabel = "PATH")
-  private Path dataPath;
+  private String data;
+
+  @Mixin private final SnapshotOptions topic = new SnapshotOptions();
 
   @Option(names = "--dir", paramLabel = "DIR")
   private Path directory;
@@ -121,6 +127,7 @@ final class JoinCommand extends Subcommand {
       return;
     }
     LogFile.open(home.file("coppice.log"));
+    topic.ofPartner(home, data).ifPresent(partner::data);
     if (installsService) {
       // A service does not inherit this environment.
       home.member(invitation, Optional.ofNullable(proxy))
@@ -146,7 +153,10 @@ final class JoinCommand extends Subcommand {
   }
 
   private PartnerNode.Builder configure(PartnerNode.Builder partner) {
-    Optional.ofNullable(dataPath).ifPresent(partner::data);
+    Optional.ofNullable(data)
+        .filter(_ -> !isTopic(data))
+        .map(workingDirectory::resolve)
+        .ifPresent(partner::data);
     Optional.ofNullable(proxy).ifPresent(partner::proxy);
     Optional.ofNullable(noise).map(Noise.required::equals).ifPresent(partner::requireNoise);
     Optional.ofNullable(trustsOperator).ifPresent(partner::trustOperator);
@@ -192,7 +202,12 @@ final class JoinCommand extends Subcommand {
       throws InterruptedException {
     String running = "Partner " + home.partner() + " is running already, in " + home.directory();
     boolean hasOtherData =
-        dataPath != null && !home.data().equals(Optional.of(dataPath.toAbsolutePath().normalize()));
+        isTopic(data)
+            ? !topic.isInUse(home, data)
+            : data != null
+                && !home.data()
+                    .equals(
+                        Optional.of(workingDirectory.resolve(data).toAbsolutePath().normalize()));
     if (installsService || hasOtherData || !home.hasConsented()) {
       throw UserError.failed(running + ": stop it first, with Ctrl-C or --remove-service.");
     }

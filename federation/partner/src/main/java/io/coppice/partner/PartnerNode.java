@@ -98,6 +98,7 @@ public final class PartnerNode implements AutoCloseable {
   /** A partner has either files or a trainer. */
   private final Optional<OwnFiles> files;
 
+  private final Optional<DailyExport> export;
   private final Optional<TrainerWorkload> trainer;
   private final SharedDevice device;
 
@@ -125,6 +126,7 @@ public final class PartnerNode implements AutoCloseable {
     private final Invitation invitation;
     private final PartnerHome home;
     private Optional<Path> data = Optional.empty();
+    private Optional<Export> export = Optional.empty();
     private Optional<Trainer> trainer = Optional.empty();
     private boolean allowsOpenRuns;
     private Optional<String> proxy = Optional.empty();
@@ -146,6 +148,14 @@ public final class PartnerNode implements AutoCloseable {
      */
     public Builder data(Path path) {
       data = Optional.of(path);
+      export = Optional.empty();
+      return this;
+    }
+
+    /** For Coppice's own commands: takes an export, and renews it at the start and once a day. */
+    public Builder data(Export source) {
+      data = Optional.of(source.file());
+      export = Optional.of(source);
       return this;
     }
 
@@ -309,8 +319,13 @@ public final class PartnerNode implements AutoCloseable {
     given.rememberAnswers();
     trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
     device = trainer.isPresent() ? new SharedDevice(1) : deviceForKernels();
+    export =
+        given.export.isPresent()
+            ? Optional.of(new DailyExport(given.export.get(), this::say))
+            : Optional.empty();
     Optional<LocalDataSource> data =
         trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
+    export.ifPresent(own -> own.protect(data.orElseThrow()));
     if (data.filter(own -> !own.newest().features().isEmpty()).isPresent()) {
       home.openNoiseQuestion();
     }
@@ -323,6 +338,7 @@ public final class PartnerNode implements AutoCloseable {
     log = connect().sharingLedger();
     tellTerms(Set.of(), data);
     questions = new Questions(home, log, given.approver, this::mention);
+    noteDeclaration(data);
     questions.askFirst(given.allowsOpenRuns, trainer.isPresent());
     if (trainer.isPresent() && !home.trustsOperatorWeights()) {
       throw UserError.failed(
@@ -345,6 +361,11 @@ public final class PartnerNode implements AutoCloseable {
     agent =
         new AgentService(
             log, identity, List.of(), workload, device, DeviceLink.ofSpeed("100mbit"), meters);
+  }
+
+  private void noteDeclaration(Optional<LocalDataSource> data) {
+    home.noteDeclaration(
+        data.filter(own -> own.newest().grouping().describesNoPeople()).isPresent());
   }
 
   private static SharedDevice deviceForKernels() {
@@ -529,12 +550,23 @@ public final class PartnerNode implements AutoCloseable {
 
     void watch() {
       tasks.every(data.interval(), this::takeNewData);
+      export.ifPresent(own -> tasks.every(data.interval(), () -> renew(own)));
       tasks.every(Duration.ofSeconds(1), this::compute);
     }
 
     private void compute() {
-      if (!isWithdrawn) {
+      if (!isWithdrawn && !data.holdsErasedRows()) {
         baseline.computeNext(data);
+      }
+    }
+
+    private void renew(DailyExport own) {
+      try {
+        if (own.renewIfDue() && own.protect(data)) {
+          onNewData(List.of());
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
       }
     }
 
@@ -580,7 +612,7 @@ public final class PartnerNode implements AutoCloseable {
 
     @Override
     public AgentData samplesFor(RunDefinition run) throws InterruptedException {
-      sayOnce(run.digest(), Diagnostic.info(announcement(run)));
+      sayOnce(run.digest(), Diagnostic.info(announcement(run) + " " + data.aboutAge()));
       detail("Its preprocessing is in " + home.file(PreprocessingConsent.file(run)) + ".");
       if (run.hasDifferentialPrivacy()) {
         detail(String.join(" ", PrivacyGuarantee.of(run, log::runs).promise()));
@@ -618,7 +650,7 @@ public final class PartnerNode implements AutoCloseable {
   /** Tells what is new about the runs, and lets the agent reconsider them after an answer. */
   private final class Watch implements Runnable {
 
-    private Object answers = consent.answers();
+    private Object answers = answers();
     private Set<String> open = Set.of();
     private Set<PartnerEvent> told = Set.of();
 
@@ -627,7 +659,7 @@ public final class PartnerNode implements AutoCloseable {
       Set<PartnerEvent> now = situation();
       now.stream().filter(Predicate.not(told::contains)).forEach(PartnerNode.this::tell);
       told = now;
-      Object newest = consent.answers();
+      Object newest = answers();
       Set<String> found = Set.copyOf(agent.runs());
       Set<String> stillOpen = openRuns();
       // A run that ends early gives back a part of the budget.
@@ -649,6 +681,10 @@ public final class PartnerNode implements AutoCloseable {
       agent.rejoin(List.of()); // also stops a round that is being trained
       say(Diagnostic.info("You have withdrawn your consent, so no run uses your data any more."));
     }
+  }
+
+  private Object answers() {
+    return List.of(consent.answers(), home.answer(PartnerHome.NO_PEOPLE));
   }
 
   private Set<PartnerEvent> situation() {
@@ -709,7 +745,10 @@ public final class PartnerNode implements AutoCloseable {
           invited = questions.invited();
           invitedAt = news;
         }
-        List<?> now = List.of(invited, keeper.faults(), agent.faults(), open);
+        noteDeclaration(files.map(own -> own.data));
+        List<?> now =
+            List.of(
+                invited, keeper.faults(), agent.faults(), open, home.answer(PartnerHome.NO_PEOPLE));
         if (!now.equals(askedAbout)) {
           questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
           askedAbout = now;

@@ -19,11 +19,14 @@ import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.TopicDescription;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
  * A topic of the partner's own Kafka. Its address always names the brokers, and no default or
@@ -78,28 +81,67 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
   /**
    * Asks the brokers for the topic.
    *
-   * @param created partitions with which a missing topic is created; empty if it must exist
-   * @throws UserError if the brokers refuse or do not answer
+   * @throws UserError if it is missing, or the brokers refuse or do not answer
    */
-  Description describe(Optional<Integer> created, PrintWriter err) throws InterruptedException {
+  Description describe() throws InterruptedException {
+    return ask(this::describe);
+  }
+
+  private Description describe(Admin admin) throws ExecutionException, InterruptedException {
+    TopicDescription found = admin.describeTopics(List.of(name)).allTopicNames().get().get(name);
+    return new Description(found.topicId(), found.partitions().size());
+  }
+
+  /** Like {@link #describe()}, but creates a missing topic. */
+  Description create(int partitions, PrintWriter err) throws InterruptedException {
+    return ask(
+        admin -> {
+          Set<String> topics = admin.listTopics().names().get();
+          if (topics.contains(Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX))) {
+            err.println(
+                Diagnostic.warning(
+                    "shared-broker",
+                    "%s also holds a coalition's log, so its operator may read %s.",
+                    brokers,
+                    name));
+          }
+          if (topics.contains(name)) {
+            return describe(admin);
+          }
+          NewTopic topic = new NewTopic(name, Optional.of(partitions), Optional.empty());
+          admin.createTopics(List.of(topic)).all().get();
+          err.printf("Created the topic %s.%n", name);
+          return new Description(Uuid.ZERO_UUID, partitions);
+        });
+  }
+
+  /** Such as "compact,delete"; empty if this client may not ask for it. */
+  String cleanupPolicy() throws InterruptedException {
+    ConfigResource topic = new ConfigResource(ConfigResource.Type.TOPIC, name);
+    try {
+      return ask(admin -> admin.describeConfigs(List.of(topic)).all().get())
+          .get(topic)
+          .get("cleanup.policy")
+          .value();
+    } catch (UserError _) {
+      return "";
+    }
+  }
+
+  /** A consumer of committed records. It has no group, even if the properties name one. */
+  KafkaConsumer<byte[], byte[]> newReader() {
+    Map<String, Object> settings = cluster().reader();
+    settings.keySet().removeIf(key -> key.startsWith("group."));
+    return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+  }
+
+  private interface Request<T> {
+    T send(Admin admin) throws ExecutionException, InterruptedException;
+  }
+
+  private <T> T ask(Request<T> request) throws InterruptedException {
     try (Admin admin = Admin.create(cluster().admin(ANSWER_MILLIS))) {
-      Set<String> topics = admin.listTopics().names().get();
-      if (created.isPresent()
-          && topics.contains(Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX))) {
-        err.println(
-            Diagnostic.warning(
-                "shared-broker",
-                "%s also holds a coalition's log, so its operator may read %s.",
-                brokers,
-                name));
-      }
-      if (created.isPresent() && !topics.contains(name)) {
-        admin.createTopics(List.of(new NewTopic(name, created, Optional.empty()))).all().get();
-        err.printf("Created the topic %s.%n", name);
-        return new Description(Uuid.ZERO_UUID, created.get());
-      }
-      TopicDescription found = admin.describeTopics(List.of(name)).allTopicNames().get().get(name);
-      return new Description(found.topicId(), found.partitions().size());
+      return request.send(admin);
     } catch (ExecutionException | KafkaException e) {
       throw switch (Failures.root(e)) {
         case TopicExistsException _, UnknownTopicOrPartitionException _ ->

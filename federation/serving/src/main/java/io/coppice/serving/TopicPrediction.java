@@ -1,6 +1,5 @@
 package io.coppice.serving;
 
-import static io.coppice.data.table.TextRecords.HEADER;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.Backoff;
@@ -8,18 +7,11 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
-import io.coppice.data.table.AvroRows;
 import io.coppice.data.table.RowWindows;
-import io.coppice.data.table.TextRecords;
-import io.coppice.schemas.ConfluentSchemaRegistry;
-import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
-import io.coppice.schemas.SchemaRegistry.UnusableSchemaException;
-import io.coppice.schemas.WrittenSchema;
 import io.coppice.service.StopSignal;
 import io.coppice.serving.RecordPredictor.Answer;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,10 +25,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
-import org.apache.avro.Schema;
-import org.apache.avro.generic.GenericDatumReader;
-import org.apache.avro.generic.GenericRecord;
-import org.apache.avro.io.DecoderFactory;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
@@ -88,9 +76,6 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   /** The most bytes that the two lengths of a header take. */
   private static final int HEADER_OVERHEAD = 10;
 
-  /** A parsed row needs many times its size in memory. */
-  private static final int MAX_ROW_BYTES = 2_000_000;
-
   /**
    * @param resumeAt records before this offset are answered, and only refill the windows
    */
@@ -105,11 +90,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private final OwnTopic input;
   private final OwnTopic output;
   private final String group;
-  private final Optional<SchemaRegistry> registry;
+  private final RecordDecoder decoder;
   private final UUID instance = UUID.randomUUID();
   private final Backoff backoff = new Backoff();
-  private final Map<Integer, GenericDatumReader<GenericRecord>> schemas = new HashMap<>();
-  private final Map<Integer, String> schemaFaults = new HashMap<>();
   private final Map<TopicPartition, Partition> owned = new HashMap<>();
   private KafkaConsumer<byte[], byte[]> consumer;
   private OwnTopic.Description source;
@@ -143,10 +126,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
             .config()
             .kafka()
             .getOrDefault("group.id", "coppice-predict." + input.name() + "." + output.name());
-    Map<String, String> properties = input.config().registry();
-    registry =
-        Optional.ofNullable(properties.get("schema.registry.url"))
-            .map(url -> new ConfluentSchemaRegistry(url, properties));
+    decoder = new RecordDecoder(input, this::withoutRegistry);
   }
 
   /**
@@ -156,10 +136,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
    */
   public void run(StopSignal stop) throws Exception {
     predictor.metrics.setFault(Optional.of("Connecting to " + input.brokers() + "."));
-    source = stop.untilThere(predictor.err, () -> input.describe(Optional.empty(), predictor.err));
-    Optional<Integer> wanted = Optional.of(source.partitions());
+    source = stop.untilThere(predictor.err, input::describe);
+    int wanted = source.partitions();
     outputPartitions =
-        stop.untilThere(predictor.err, () -> output.describe(wanted, predictor.err)).partitions();
+        stop.untilThere(predictor.err, () -> output.create(wanted, predictor.err)).partitions();
     predictor.metrics.setFault(Optional.empty());
     predictor.err.printf(
         "Answering the topic %s in %s, as a member of the consumer group %s. Ctrl-C ends it.%n",
@@ -396,13 +376,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       if (window == 0) {
         return new Answer(Map.of(), predictor.current.model().predict(value), false);
       }
-      if (value.length > MAX_ROW_BYTES) {
-        throw new DataFormatException("is larger than 2 MB");
-      }
-      Map<String, Object> fields =
-          value[0] == 0 && value.length >= HEADER
-              ? TextRecords.framedJson(value).orElseGet(() -> avro(value))
-              : TextRecords.json(value);
+      Map<String, Object> fields = decoder.value(value);
       hasRead = true;
       Optional<String> key =
           record.key() == null
@@ -430,44 +404,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     return Answer.broken(reason);
   }
 
-  private Map<String, Object> avro(byte[] value) {
-    if (registry.isEmpty()) {
-      String why = "looks like Avro, which needs schema.registry.url in the file of --kafka-config";
-      if (!hasRead && !hasCommits) {
-        throw UserError.badInput("The topic %s %s. No record is lost.", input.name(), why);
-      }
-      throw new DataFormatException(why);
-    }
-    int id = ByteBuffer.wrap(value).getInt(1);
-    try {
-      GenericRecord record =
-          schemas
-              .computeIfAbsent(id, this::newReader)
-              .read(
-                  null,
-                  DecoderFactory.get().binaryDecoder(value, HEADER, value.length - HEADER, null));
-      return AvroRows.cells(record);
-    } catch (RegistryException e) {
-      throw e;
-    } catch (UnusableSchemaException e) {
-      throw new DataFormatException(e, "is unreadable, because %s", e.getMessage());
-    } catch (IOException | RuntimeException e) {
-      throw new DataFormatException(e, "is not an Avro record of the registry's schema %d", id);
-    }
-  }
-
-  /** Anybody who may write records can register a schema that takes hours to read. */
-  private GenericDatumReader<GenericRecord> newReader(int id) {
-    if (!schemaFaults.containsKey(id)) {
-      Schema schema = registry.orElseThrow().schemaOf(id);
-      try {
-        WrittenSchema.check(schema);
-        return new GenericDatumReader<>(schema);
-      } catch (IOException e) {
-        schemaFaults.put(id, e.getMessage());
-      }
-    }
-    throw new UnusableSchemaException(schemaFaults.get(id));
+  private RuntimeException withoutRegistry(String why) {
+    return hasRead || hasCommits
+        ? new DataFormatException(why)
+        : UserError.badInput("The topic %s %s. No record is lost.", input.name(), why);
   }
 
   /** Shortens an answer until the output topic takes it. */

@@ -9,7 +9,6 @@ import java.io.PrintWriter;
 import java.io.Writer;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -39,7 +38,7 @@ public final class TopicWriter extends Writer {
     this.topic = topic;
     this.key = key.getBytes(UTF_8);
     this.err = err;
-    topic.describe(Optional.of(1), err);
+    topic.create(1, err);
     Map<String, Object> settings =
         topic.settings(
             Map.of(

@@ -23,14 +23,43 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code coppice data}: checks training data. */
-@Command(name = "data", mixinStandardHelpOptions = true, subcommands = DataCommand.Check.class)
+/** {@code coppice data}: checks and exports training data. */
+@Command(
+    name = "data",
+    mixinStandardHelpOptions = true,
+    subcommands = {DataCommand.Check.class, DataCommand.Pull.class})
 public final class DataCommand {
 
   private DataCommand() {}
+
+  /** {@code coppice data pull}. */
+  @Command(name = "pull", mixinStandardHelpOptions = true, sortOptions = false)
+  static final class Pull extends Subcommand {
+
+    @Parameters(index = "0", paramLabel = "TOPIC")
+    private String address;
+
+    @Option(names = "--out", paramLabel = "FILE", required = true)
+    private Path file;
+
+    @Mixin private final SnapshotOptions topic = new SnapshotOptions();
+
+    @Override
+    protected void execute() throws InterruptedException {
+      if (!file.toString().endsWith(".jsonl")) {
+        throw UserError.badInput("--out is %s; it must end in .jsonl.", file);
+      }
+      Optional<UserError> failure =
+          topic.snapshot("TOPIC", address, file).renew(out::println).failure();
+      if (failure.isPresent()) {
+        throw failure.get();
+      }
+    }
+  }
 
   /** {@code coppice data check}. */
   @Command(name = "check", mixinStandardHelpOptions = true, sortOptions = false)
@@ -56,6 +85,7 @@ public final class DataCommand {
 
       Optional<String> chosen = Optional.ofNullable(label);
       DataReport report = new DataReport(path, chosen, verbose, out);
+      Datasets.progress(path).ifPresent(err::println);
       try {
         if (writesSchema) {
           writeSchema(Datasets.open(path, Split.TRAIN, chosen).labelled());

@@ -1,5 +1,7 @@
 package io.coppice.console.model;
 
+import static io.coppice.console.data.SnapshotOptions.isTopic;
+
 import io.coppice.common.TextTable;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
@@ -118,10 +120,6 @@ public final class PredictCommand extends Subcommand {
     } else {
       answerData();
     }
-  }
-
-  private static boolean isTopic(String address) {
-    return address != null && address.matches("(?is)kafka:.*");
   }
 
   private OwnTopic topic(String option, String address) {

@@ -1,0 +1,93 @@
+package io.coppice.console.data;
+
+import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerHome;
+import io.coppice.serving.OwnTopic;
+import io.coppice.serving.TopicSnapshot;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import picocli.CommandLine.Option;
+
+/** How {@code data pull} and {@code join} read a topic. */
+public final class SnapshotOptions {
+
+  /** Address, meaning of the keys, and file of properties: one per line. */
+  private static final String TOPIC = "topic.txt";
+
+  @Option(names = "--rows", paramLabel = "latest|all")
+  private TopicSnapshot.Rows rows;
+
+  @Option(names = "--kafka-config", paramLabel = "FILE")
+  private Path config;
+
+  /** Whether the user means a topic, and not a file. */
+  public static boolean isTopic(String address) {
+    return address != null && address.matches("(?is)kafka:.*");
+  }
+
+  TopicSnapshot snapshot(String option, String address, Path file) {
+    OwnTopic topic = OwnTopic.of(option, address, Optional.ofNullable(config));
+    if (rows == null) {
+      throw UserError.badInput(
+          "A topic needs --rows: 'latest' if each key is a row that later records correct or"
+              + " delete, or 'all' if each record is a row.");
+    }
+    return new TopicSnapshot(topic, rows, file);
+  }
+
+  /** Where a partner keeps its snapshot. The owner's data.yaml belongs beside it. */
+  public static Path snapshotIn(PartnerHome home) {
+    return home.file("snapshot/rows.jsonl").toAbsolutePath().normalize();
+  }
+
+  /**
+   * The topic that a partner trains from, if any. It is remembered for later starts.
+   *
+   * @param data the value of {@code --data}; null for the same as last time
+   */
+  public Optional<TopicSnapshot> ofPartner(PartnerHome home, String data) throws IOException {
+    Path file = snapshotIn(home);
+    List<String> last = home.lines(TOPIC);
+    boolean resumes = data == null && last.size() > 1 && home.data().equals(Optional.of(file));
+    if (resumes) {
+      rows = rows != null ? rows : TopicSnapshot.Rows.valueOf(last.get(1));
+      config = config != null || last.size() < 3 ? config : Path.of(last.get(2));
+    } else if (!isTopic(data)) {
+      if (rows != null || config != null) {
+        throw UserError.badInput("--rows and --kafka-config need --data kafka://HOST:PORT/TOPIC.");
+      }
+      return Optional.empty();
+    }
+    String address = resumes ? last.getFirst() : data;
+    TopicSnapshot snapshot = snapshot("--data", address, file);
+    home.subdirectory("snapshot");
+    if (!last.isEmpty() && !isSame(last, address)) {
+      Files.deleteIfExists(file); // a failure must not fall back to another topic's rows
+    }
+    List<String> now =
+        Stream.concat(
+                Stream.of(address, rows.name()),
+                Stream.ofNullable(config).map(own -> own.toAbsolutePath().toString()))
+            .toList();
+    if (!now.equals(last)) {
+      home.write(TOPIC, "The topic that this partner trains from.", now.stream());
+    }
+    return Optional.of(snapshot);
+  }
+
+  /** Whether a partner reads this topic already, and in the same way. */
+  public boolean isInUse(PartnerHome home, String address) {
+    return home.data().equals(Optional.of(snapshotIn(home))) && isSame(home.lines(TOPIC), address);
+  }
+
+  /** The brokers may have moved. */
+  private boolean isSame(List<String> last, String address) {
+    return last.size() > 1
+        && last.getFirst().endsWith(address.replaceFirst(".*/", "/"))
+        && last.get(1).equals(String.valueOf(rows));
+  }
+}

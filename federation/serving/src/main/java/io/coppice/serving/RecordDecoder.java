@@ -1,0 +1,127 @@
+package io.coppice.serving;
+
+import static io.coppice.data.table.TextRecords.HEADER;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.table.AvroRows;
+import io.coppice.data.table.TextRecords;
+import io.coppice.schemas.ConfluentSchemaRegistry;
+import io.coppice.schemas.SchemaRegistry;
+import io.coppice.schemas.SchemaRegistry.RegistryException;
+import io.coppice.schemas.SchemaRegistry.UnusableSchemaException;
+import io.coppice.schemas.WrittenSchema;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import org.apache.avro.Schema;
+import org.apache.avro.generic.GenericDatumReader;
+import org.apache.avro.generic.GenericRecord;
+import org.apache.avro.io.DecoderFactory;
+
+/**
+ * Decodes the JSON and Avro records of a partner's own topic. A {@link DataFormatException} has a
+ * phrase about the record; after a {@link RegistryException}, the record is not at fault.
+ */
+final class RecordDecoder {
+
+  /** The column of a key that has no fields. */
+  static final String KEY = "kafka_key";
+
+  /** A parsed row needs many times its size in memory. */
+  private static final int MAX_ROW_BYTES = 2_000_000;
+
+  private final Optional<SchemaRegistry> registry;
+  private final Function<String, RuntimeException> withoutRegistry;
+  private final Map<Integer, GenericDatumReader<Object>> schemas = new HashMap<>();
+  private final Map<Integer, String> schemaFaults = new HashMap<>();
+
+  /**
+   * @param withoutRegistry turns a phrase into the failure for Avro, if the user named no registry
+   */
+  RecordDecoder(OwnTopic topic, Function<String, RuntimeException> withoutRegistry) {
+    this.withoutRegistry = withoutRegistry;
+    Map<String, String> properties = topic.config().registry();
+    registry =
+        Optional.ofNullable(properties.get("schema.registry.url"))
+            .map(url -> new ConfluentSchemaRegistry(url, properties));
+  }
+
+  /** The fields of a value. Nested ones are called {@code user.age}. */
+  Map<String, Object> value(byte[] value) {
+    if (value.length > MAX_ROW_BYTES) {
+      throw new DataFormatException("is larger than 2 MB");
+    }
+    return isFramed(value)
+        ? TextRecords.framedJson(value).orElseGet(() -> avro(value, false))
+        : TextRecords.json(value);
+  }
+
+  /** The fields of a key. They stay the same if its schema gets another id. */
+  Map<String, Object> key(byte[] key) {
+    // A long or a binary UUID may start with a zero, too.
+    boolean mayBeBinary = key.length == Long.BYTES || key.length == 2 * Long.BYTES;
+    try {
+      if (isFramed(key) && (!mayBeBinary || (registry.isPresent() && schemaId(key) > 0))) {
+        return TextRecords.framedJson(key).orElseGet(() -> avro(key, true));
+      }
+      if (key.length > 0 && key[0] == '{') {
+        return TextRecords.json(key);
+      }
+    } catch (DataFormatException e) {
+      if (isFramed(key) && !mayBeBinary) {
+        throw e;
+      }
+    }
+    return Map.of(KEY, AvroRows.text(key));
+  }
+
+  private static boolean isFramed(byte[] bytes) {
+    return bytes.length >= HEADER && bytes[0] == 0;
+  }
+
+  private static int schemaId(byte[] framed) {
+    return ByteBuffer.wrap(framed).getInt(1);
+  }
+
+  private Map<String, Object> avro(byte[] bytes, boolean isKey) {
+    if (registry.isEmpty()) {
+      throw withoutRegistry.apply(
+          "looks like Avro, which needs schema.registry.url in the file of --kafka-config");
+    }
+    int id = schemaId(bytes);
+    try {
+      var decoder = DecoderFactory.get().binaryDecoder(bytes, HEADER, bytes.length - HEADER, null);
+      Object decoded = schemas.computeIfAbsent(id, this::newReader).read(null, decoder);
+      if (isKey && !decoder.isEnd()) { // otherwise two binary keys could become one
+        throw new IOException("further bytes follow");
+      }
+      return isKey && !(decoded instanceof GenericRecord)
+          ? Collections.singletonMap(KEY, AvroRows.cell(decoded))
+          : AvroRows.cells((GenericRecord) decoded);
+    } catch (RegistryException e) {
+      throw e;
+    } catch (UnusableSchemaException e) {
+      throw new DataFormatException(e, "is unreadable, because %s", e.getMessage());
+    } catch (IOException | RuntimeException e) {
+      throw new DataFormatException(e, "is not an Avro record of the registry's schema %d", id);
+    }
+  }
+
+  /** Anybody who may write records can register a schema that takes hours to read. */
+  private GenericDatumReader<Object> newReader(int id) {
+    if (!schemaFaults.containsKey(id)) {
+      Schema schema = registry.orElseThrow().schemaOf(id);
+      try {
+        WrittenSchema.check(schema);
+        return new GenericDatumReader<>(schema);
+      } catch (IOException e) {
+        schemaFaults.put(id, e.getMessage());
+      }
+    }
+    throw new UnusableSchemaException(schemaFaults.get(id));
+  }
+}

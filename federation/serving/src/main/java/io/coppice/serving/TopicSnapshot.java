@@ -1,0 +1,205 @@
+package io.coppice.serving;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
+import io.coppice.common.WholeFile;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.HeapGuard;
+import io.coppice.common.user.UserError;
+import io.coppice.data.table.TextRecords;
+import io.coppice.partner.Export;
+import io.coppice.schemas.SchemaRegistry.RegistryException;
+import java.io.BufferedOutputStream;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.TimeoutException;
+
+/**
+ * Writes the committed rows of a topic into a file of JSON lines. It always reads from the
+ * beginning, because tombstones expire, and an incremental reader could miss an erasure.
+ */
+public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Export {
+
+  /** What the keys of a topic mean. A wrong guess would train on outdated rows, or lose rows. */
+  public enum Rows {
+    /** A key is a row, and its last record counts. */
+    latest,
+    /** Each record is a row, such as a reading of the machine in its key. */
+    all
+  }
+
+  private static final Duration POLL = Duration.ofMillis(200);
+  private static final Duration MAX_SILENCE = Duration.ofSeconds(30);
+
+  @Override
+  public Outcome renew(Consumer<Diagnostic> say) throws InterruptedException {
+    TopicRows found = new TopicRows(topic, rows);
+    Map<Long, Integer> erased = null;
+    try {
+      long records = read(found, say);
+      List<byte[]> table = found.table();
+      erased = lines(row -> found.isErased(row, true));
+      write(table);
+      found.warnings().forEach(say);
+      say.accept(
+          Diagnostic.info(
+              "Wrote %s to %s, from %s of %s with %s.",
+              Figures.count(table.size(), "row"),
+              file,
+              Figures.count(records, "record"),
+              topic.name(),
+              Figures.count(found.deletedKeys(), "deleted key")));
+      return new Outcome(erased.isEmpty() ? Erasure.NONE : Erasure.REMOVED, Optional.empty());
+    } catch (UserError failure) {
+      erased = erased != null ? erased : lines(row -> found.isErased(row, false));
+      return new Outcome(blank(erased, say), Optional.of(failure));
+    }
+  }
+
+  /** Reads up to the offsets at which the partitions end now, and returns the count of records. */
+  private long read(TopicRows found, Consumer<Diagnostic> say) throws InterruptedException {
+    List<TopicPartition> partitions =
+        IntStream.range(0, topic.describe().partitions())
+            .mapToObj(number -> new TopicPartition(topic.name(), number))
+            .toList();
+    try (KafkaConsumer<byte[], byte[]> consumer = topic.newReader()) {
+      consumer.assign(partitions);
+      consumer.seekToBeginning(partitions);
+      Map<TopicPartition, Long> ends = consumer.endOffsets(partitions, MAX_SILENCE);
+      long left = left(consumer, ends);
+      say.accept(
+          Diagnostic.info("Reading %s of %s ...", Figures.count(left, "offset"), topic.name()));
+      checkRetention(partitions.stream().anyMatch(one -> consumer.position(one) > 0), say);
+      long records = 0;
+      // Compaction and transactions leave holes, so the last offset may have no record.
+      for (long heardAt = System.nanoTime(); left > 0; ) {
+        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(POLL)) {
+          if (record.offset() < ends.get(new TopicPartition(topic.name(), record.partition()))) {
+            found.add(record);
+            records++;
+          }
+        }
+        HeapGuard.check("The topic " + topic.name(), 0);
+        long before = left;
+        left = left(consumer, ends);
+        if (left < before) {
+          heardAt = System.nanoTime();
+        } else if (System.nanoTime() - heardAt > MAX_SILENCE.toNanos()) {
+          throw new TimeoutException("The brokers have stopped answering.");
+        }
+      }
+      return records;
+    } catch (RegistryException | DataFormatException e) {
+      throw UserError.failed(e, "%s", UserError.sentence(e));
+    } catch (KafkaException e) {
+      throw topic.refusal(e);
+    }
+  }
+
+  private static long left(KafkaConsumer<?, ?> consumer, Map<TopicPartition, Long> ends) {
+    return ends.keySet().stream()
+        .mapToLong(one -> Math.max(0, ends.get(one) - consumer.position(one, MAX_SILENCE)))
+        .sum();
+  }
+
+  private void checkRetention(boolean startsLate, Consumer<Diagnostic> say)
+      throws InterruptedException {
+    String policy = topic.cleanupPolicy();
+    if (rows == Rows.latest && startsLate && !policy.equals("compact")) {
+      say.accept(
+          Diagnostic.warning(
+              "rows-expired",
+              "Retention has removed the oldest records of %s, so rows may be missing. A topic that"
+                  + " holds a table needs cleanup.policy=compact.",
+              topic.name()));
+    } else if (rows == Rows.all && policy.contains("compact")) {
+      say.accept(
+          Diagnostic.warning(
+              "outdated-rows",
+              "%s is compacted, so its keys seem to be rows, and --rows all also keeps outdated"
+                  + " ones. Use --rows latest.",
+              topic.name()));
+    }
+  }
+
+  private void write(List<byte[]> table) {
+    try {
+      WholeFile.writeSecret(
+          file,
+          part -> {
+            try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(part))) {
+              for (byte[] row : table) {
+                out.write(row);
+                out.write('\n');
+              }
+            }
+          });
+    } catch (IOException e) {
+      throw UserError.failed(e, "The snapshot cannot be written to %s: %s.", file, e.getMessage());
+    }
+  }
+
+  /** The start and the length of some lines in the previous snapshot. */
+  private Map<Long, Integer> lines(Predicate<Map<String, Object>> isChosen) {
+    Map<Long, Integer> chosen = new LinkedHashMap<>();
+    try (BufferedReader text = Files.newBufferedReader(file, ISO_8859_1)) {
+      long start = 0;
+      for (String line = text.readLine(); line != null; line = text.readLine()) {
+        if (!line.isBlank() && isChosen.test(TextRecords.json(line.getBytes(ISO_8859_1)))) {
+          chosen.put(start, line.length());
+        }
+        start += line.length() + 1;
+      }
+    } catch (IOException | DataFormatException _) {
+      // There is no previous snapshot that anybody could train on.
+    }
+    return chosen;
+  }
+
+  /** Overwrites erased rows with spaces, because that works on a full disk. */
+  private Erasure blank(Map<Long, Integer> erased, Consumer<Diagnostic> say) {
+    if (erased.isEmpty()) {
+      return Erasure.NONE;
+    }
+    String count = Figures.count(erased.size(), "erased row");
+    try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
+      FileTime taken = Files.getLastModifiedTime(file);
+      for (Map.Entry<Long, Integer> line : erased.entrySet()) {
+        out.seek(line.getKey());
+        out.write(" ".repeat(line.getValue()).getBytes(ISO_8859_1));
+      }
+      out.getFD().sync();
+      // The snapshot keeps its age, but a running partner must see a change.
+      Files.setLastModifiedTime(file, FileTime.from(taken.toInstant().plusSeconds(2)));
+      say.accept(Diagnostic.info("Removed %s from the previous snapshot.", count));
+      return Erasure.REMOVED;
+    } catch (IOException e) {
+      say.accept(
+          Diagnostic.warning(
+              "erased-rows-remain",
+              "%s cannot be changed, and still holds %s. It must not be used for training.",
+              file,
+              count));
+      return Erasure.STILL_IN_FILE;
+    }
+  }
+}
