@@ -174,8 +174,10 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private static Dataset read(PartnerHome home, Path path, Consumer<Diagnostic> say) {
-    Datasets.progress(path).ifPresent(say);
+    Optional<Diagnostic> ifLarge = Datasets.progress(path);
+    ifLarge.ifPresent(say);
     Dataset data = new SchemaStore(home).readAsked(path);
+    ifLarge.ifPresent(_ -> System.gc()); // Java would rather grow the heap than free large arrays
     Dataset usable = usable(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
     // 50.

@@ -1,5 +1,7 @@
 package io.coppice.data.table;
 
+import io.coppice.common.random.SplitMix64;
+import java.util.stream.LongStream;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.data.Bounds;
@@ -53,7 +55,8 @@ final class OutlierCheck {
     this.classes = classes;
     this.stride = stride;
     this.rows =
-        IntStream.iterate(0, row -> row < table.rows(), row -> row + stride)
+        IntStream.range(0, table.rows() / stride)
+            .map(i -> i * stride + Math.floorMod(SplitMix64.seed(i), stride)) // rows may alternate
             .filter(row -> Math.abs(column.number(row)) > 0)
             .toArray();
     this.logs =
@@ -65,6 +68,7 @@ final class OutlierCheck {
     Optional<Column> classes =
         label.column().filter(column -> column.different() <= RareValueSuppression.MIN_COUNTED);
     Notes notes = table.notes();
+    long[] persons = LongStream.range(0, table.rows()).toArray();
     for (Column column : table.columns()) {
       if (column.role() == ColumnRole.VALUES
           && column.isNumber()
@@ -88,7 +92,7 @@ final class OutlierCheck {
                         where),
                 () ->
                     values
-                        .outliers()
+                        .outliers(persons)
                         .ifPresent(
                             where ->
                                 notes.warnItem(
@@ -99,9 +103,7 @@ final class OutlierCheck {
     }
   }
 
-  private Optional<String> outliers() {
-    long[] persons = new long[table.rows()];
-    Arrays.setAll(persons, row -> row);
+  private Optional<String> outliers(long[] persons) {
     Bounds common = Bounds.of(column::number, persons).orElse(Bounds.NONE);
     if (common.widened().low() <= column.range().getMin()
         && column.range().getMax() <= common.widened().high()) {
