@@ -1,9 +1,8 @@
 package io.coppice.data.table;
 
-import io.coppice.common.random.SplitMix64;
-import java.util.stream.LongStream;
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Bounds;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
@@ -14,6 +13,7 @@ import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
