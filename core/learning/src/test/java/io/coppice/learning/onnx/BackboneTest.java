@@ -100,7 +100,8 @@ class BackboneTest {
 
   @Test
   void modelsFromMobileNetNameTheirSource(@TempDir Path directory) throws IOException {
-    Architecture grown = MobileNet.LONG.withoutWeights(new Shape(3, 75, 100)).withHead(2).withClasses(3);
+    Architecture grown =
+        MobileNet.LONG.withoutWeights(new Shape(3, 75, 100)).withHead(2).withClasses(3);
 
     assertThat(grown.layout().prunable().getLast().shape()).containsExactly(3, 256);
     Path file = directory.resolve("model.onnx");
