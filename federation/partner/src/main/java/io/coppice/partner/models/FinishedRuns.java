@@ -6,6 +6,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EventLog;
@@ -127,17 +128,22 @@ final class FinishedRuns {
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     RunDefinition run = view.run();
     int round = chooseRound(view);
-    // The model that a run began with must not return after its owner has gone back from it.
+    DeviceBudget budget = DeviceBudget.of(run.definition());
+    // The model that a run began with must not return after its owner has gone back from it,
+    // unless the owner's model is too large now.
     if (!run.algorithm().predictsAfter(run, round)
         || (round < 0
             && (KnownNetwork.hasPublicStart(run.definition())
-                || store.bestOf(series).isPresent()))) {
+                || (store.bestOf(series).isPresent()
+                    && store.bestBeyond(series, budget).isEmpty())))) {
       var _ = assess(view);
       sayNoGain(run);
+      warnIfTooLarge(series, budget);
       return true;
     }
     try {
       handOver(view, round, series, taker);
+      warnIfTooLarge(series, budget);
     } catch (Violation e) {
       if (mayGrow(view, LAST_TEST)) {
         return false; // its last mask may still come
@@ -162,6 +168,19 @@ final class FinishedRuns {
       return false;
     }
     return true;
+  }
+
+  private void warnIfTooLarge(String series, DeviceBudget budget) {
+    store
+        .bestBeyond(series, budget)
+        .map(
+            name ->
+                Diagnostic.warning(
+                    "over-budget",
+                    "You keep model %s, although it does not fit %s.",
+                    name,
+                    budget.options()))
+        .ifPresent(say);
   }
 
   private Assessment.Level assess(RunView view) {

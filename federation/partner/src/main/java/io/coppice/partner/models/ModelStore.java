@@ -7,6 +7,8 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.DeviceBudget;
+import io.coppice.run.Footprint;
 import io.coppice.run.relay.Invitation;
 import io.coppice.schemas.LogKeys;
 import java.io.IOException;
@@ -167,6 +169,18 @@ public record ModelStore(PartnerHome home) {
   Path common(String name) {
     Path common = file(name).resolveSibling(COMMON);
     return Files.exists(common) ? common : file(name);
+  }
+
+  /** The best model of a series, if its file can be read and does not fit a budget. */
+  Optional<String> bestBeyond(String series, DeviceBudget budget) {
+    try {
+      Optional<String> best = budget.isSet() ? bestOf(series) : Optional.empty();
+      return best.isPresent() && !budget.holds(Footprint.of(file(best.get())))
+          ? best
+          : Optional.empty();
+    } catch (IOException | DataFormatException _) {
+      return Optional.empty();
+    }
   }
 
   boolean isAdapted(String name) {
