@@ -15,7 +15,6 @@ import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.DeviceBudget;
-import io.coppice.run.Footprint;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -76,12 +75,6 @@ record ModelChoice(
       test(common);
     }
     Optional<String> objection = old.flatMap(card -> objection(card, common, canCompare));
-    DeviceBudget budget = common.budget();
-    boolean isOutgrown =
-        objection.isEmpty()
-            && budget.isSet()
-            && best.isPresent()
-            && !budget.holds(Footprint.of(store.file(best.get())));
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =
           old.filter(card -> isWorseBranch(common, card))
@@ -90,6 +83,10 @@ record ModelChoice(
     if (objection.isEmpty() && canCompare) {
       objection = judgeBias(common, best);
     }
+    // The operator sets the budget, so it excuses a loss, but none of the objections above.
+    DeviceBudget budget = common.budget();
+    boolean isOutgrown =
+        objection.isEmpty() && best.isPresent() && store.bestBeyond(series, budget).isPresent();
     // A blend can hide a bad common model, which the owner would still share or export.
     if (objection.isEmpty() && canCompare && isUnseen) {
       objection = best.filter(store::isAdapted).flatMap(name -> loss(common, name, false));

@@ -117,9 +117,9 @@ class ModelChoiceTest {
 
   @Test
   void aModelThatExceedsALowerBudgetGoesAlthoughItIsBetter() throws IOException {
-    ModelCard roomy = model("a2", 150);
+    ModelCard roomy = model("a2", 106);
     roomy.json().put("maxSize", 1_000_000);
-    ModelCard tight = model("a3", 150);
+    ModelCard tight = model("a3", 106);
     tight.json().put("maxSize", Footprint.of(tight.model()).bytes());
 
     String first = offer(model("a1-whose-long-name-fills-the-file", 100));
@@ -128,6 +128,18 @@ class ModelChoiceTest {
     assertThat(offer(tight)).isEqualTo("a3");
     assertThat(told)
         .anyMatch(line -> line.matches("Warning: .* does not fit --max-size .*although.*"));
+  }
+
+  @Test
+  void aLowerBudgetLetsNoBiasedModelIn() throws IOException {
+    ModelCard biased = model("a2", 150);
+    biased.json().put("maxSize", Footprint.of(biased.model()).bytes());
+
+    String first = offer(model("a1-whose-long-name-fills-the-file", 100));
+
+    assertThat(offer(biased)).isEqualTo(first);
+    assertThat(told.getLast()).contains("more biased");
+    assertThat(store().bestBeyond("a", biased.budget())).contains(first);
   }
 
   @Test
