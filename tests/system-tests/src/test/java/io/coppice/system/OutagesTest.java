@@ -82,7 +82,7 @@ class OutagesTest extends CoalitionStory {
       join(hospital);
     }
     joins.values().forEach(join -> join.await("Ready."));
-    String options = " --pruning units  --set pruning.reconfigure-every=2";
+    String options = " --pruning units --set pruning.reconfigure-every=2";
     train("calm", options);
     awaitEnd("calm");
 
