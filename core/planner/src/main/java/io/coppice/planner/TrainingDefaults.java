@@ -23,6 +23,7 @@ import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.DeviceBudget;
+import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
@@ -151,8 +152,8 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Replaces LeNet-5 for small images, and under a budget. Without one, LeNet-5 stays where there
-   * is pruning to show, and with noise, for which the tiny network has no measurements.
+   * Replaces LeNet-5 for small images, and under a budget. If LeNet-5 fits, it stays where there is
+   * pruning to show, and with noise, for which the tiny network has no measurements.
    */
   static void chooseTiny(RunDraft draft) {
     Overrides given = draft.given();
@@ -167,17 +168,31 @@ public final class TrainingDefaults {
     if (run.getModel() != null || !NETWORK.is(run, "lenet5")) {
       return;
     }
-    boolean showsPruning =
+    boolean asksForPruning =
         !given.get(POLICY).stream().allMatch(RunDefinition.NO_PRUNING::equals)
             || given.get(DENSITY).or(() -> given.get(MAX_DENSITY)).isPresent()
-            || given.get(INITIAL_PRUNING).orElse(false)
-            || (purpose.hasBundledData() && !draft.isPrivate());
+            || given.get(INITIAL_PRUNING).orElse(false);
+    if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsBudget(draft)) {
+      return;
+    }
+    boolean showsPruning = purpose.hasBundledData() && !draft.isPrivate();
     boolean suits =
         draft.facts().data().isPresent()
-            && Collections.max(run.getArchitecture().getInputShape()) <= SMALL_IMAGE
-            && !draft.hasDifferentialPrivacy();
+            && Collections.max(run.getArchitecture().getInputShape()) <= SMALL_IMAGE;
     if (DeviceBudget.of(run).isSet() || (suits && !showsPruning)) {
       draft.choose(NETWORK, Architecture.TINY, "it learns small images with few weights");
+    }
+  }
+
+  private static boolean fitsBudget(RunDraft draft) {
+    if (!DeviceBudget.of(new DefinitionBuilder(draft).before(FILE)).isSet()) {
+      return true;
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
+    try {
+      return DeviceBudget.of(run).holds(Footprint.of(run, RunDefinition.architecture(run)));
+    } catch (IllegalArgumentException _) {
+      return false; // the images are too small for the network
     }
   }
 

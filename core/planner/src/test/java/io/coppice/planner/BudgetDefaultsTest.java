@@ -3,19 +3,27 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.user.UserError;
+import io.coppice.data.Dataset;
 import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.InitialParameters;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.Shape;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Values;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;
+import io.coppice.run.policy.Surgeon;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
@@ -25,17 +33,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
-import java.util.List;
 import java.util.Arrays;
-import io.coppice.common.Numbers;
-import io.coppice.data.Dataset;
-import io.coppice.engine.nn.LayerStack;
-import io.coppice.engine.nn.Shape;
-import io.coppice.engine.nn.InitialParameters;
-import io.coppice.learning.solve.ChannelSurgeon;
-import io.coppice.run.Values;
-import io.coppice.run.policy.Surgeon;
-
+import java.util.List;
 import java.util.Random;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -64,7 +63,8 @@ class BudgetDefaultsTest {
 
   /** Settings are separated by spaces, and a budget may also be given as options. */
   private static RunDefinition define(String settings, Facts facts) {
-    Overrides given = settings.contains("algorithm=solve") ? new Overrides() : new Overrides().set("rounds=20");
+    Overrides given =
+        settings.contains("algorithm=solve") ? new Overrides() : new Overrides().set("rounds=20");
     Stream.of(settings.replaceAll("--(\\S+) ", "$1=").strip().split(" +")).forEach(given::set);
     return RunDefinition.of(Plans.define(given, facts.with(LocalPartners.of(3, _ -> KEY))), 0);
   }
@@ -120,8 +120,10 @@ class BudgetDefaultsTest {
             IntStream.range(0, pixels.length).map(i -> i % 3).toArray());
     float[] before = InitialParameters.of(run.architecture(), 1);
     double[] sums = new ChannelSurgeon(stack, () -> null).sums(images, before, first);
-    Values total = new Values.Sum(Arrays.stream(sums).mapToLong(x -> (long) (x * 0x1p20)).toArray());
-    return new Surgeon().initialMask(run, run.algorithm().server(run).apply(0, total, first, before));
+    Values total =
+        new Values.Sum(Arrays.stream(sums).mapToLong(x -> (long) (x * 0x1p20)).toArray());
+    return new Surgeon()
+        .initialMask(run, run.algorithm().server(run).apply(0, total, first, before));
   }
 
   /** Writes a model with the longest texts that its file can have. */
@@ -244,6 +246,16 @@ class BudgetDefaultsTest {
     assertThat(run.architecture().network()).isEqualTo(network);
     assertThat(run.definition().getPruning().getPolicy()).isEqualTo(policy);
     assertThat(Recipe.deviations(run)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "privacy.epsilon=3 max-size=5MB, lenet5",
+    "privacy.epsilon=3 max-size=30kB, tiny",
+    "pruning.policy=units max-size=5MB, lenet5"
+  })
+  void noiseAndPruningKeepTheUsualNetworkIfItFits(String settings, String network) {
+    assertThat(define(settings).architecture().network()).isEqualTo(network);
   }
 
   @Test

@@ -7,6 +7,7 @@ import io.coppice.common.Figures;
 import io.coppice.data.ImageFit;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.RoundControl;
@@ -294,13 +295,19 @@ public record Assessment(Level level, String text) {
   }
 
   private static String remedy(RunDefinition run) {
+    // A budget alone would choose the tiny network, however large it is.
+    String network = run.definition().getArchitecture().getNetwork();
+    String model =
+        List.of("lenet5", Architecture.TINY).contains(network) && run.continuesFrom().isEmpty()
+            ? " and --model lenet5"
+            : "";
     if (DeviceBudget.of(run.definition()).isSet()) {
-      return " Try a larger budget, or more rounds.";
+      return " Try a larger budget%s, or more rounds.".formatted(model);
     }
     PruningPolicy pruning = run.definition().getPruning();
     String setting =
         pruning.getTargetCost() != null
-            ? "larger model with --max-size"
+            ? "larger model with --max-size" + model
             : pruning.getTargetDensity() != null
                 ? "pruning.density above " + Notation.plain(pruning.getTargetDensity(), 2)
                 : "";
