@@ -2,12 +2,18 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.MAX_MACS;
 import static io.coppice.run.settings.Settings.MAX_SIZE;
+import static io.coppice.run.settings.Settings.POLICY;
 
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.DeviceBudget;
+import io.coppice.run.Footprint;
+import io.coppice.run.RunDefinition;
+import java.util.List;
+import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The MobileNet that photos start from, and its input. A budget gets a short network that is a
@@ -18,14 +24,44 @@ record PhotoStart(MobileNet network, Shape input) {
   /** More pixels than the last of these gained nothing. */
   private static final int[] SIDES = {48, 64, 80};
 
+  /** The classes are not known yet, so a dense start leaves room for a head with so many. */
+  private static final int CLASSES = 20;
+
+  /** Room for the parts of a file that are not weights. */
+  private static final int OTHER_BYTES = 12_000;
+
   static PhotoStart of(Overrides given) {
     DeviceBudget budget =
         new DeviceBudget(
             given.get(MAX_SIZE).orElse(DeviceBudget.UNLIMITED),
             given.get(MAX_MACS).orElse(DeviceBudget.UNLIMITED));
+    if (budget.isSet() && given.get(POLICY).equals(Optional.of(RunDefinition.NO_PRUNING))) {
+      return dense(budget, DataDefaults.input(given));
+    }
     MobileNet network = network(budget);
     return new PhotoStart(
         network, DataDefaults.input(given).orElseGet(() -> input(network, budget)));
+  }
+
+  /** The widest short network that fits uncut, with the most pixels; or else the smallest one. */
+  private static PhotoStart dense(DeviceBudget budget, Optional<Shape> input) {
+    List<PhotoStart> starts =
+        Stream.of(MobileNet.SHORT_025, MobileNet.SHORT_050, MobileNet.SHORT_075)
+            .flatMap(
+                network ->
+                    IntStream.of(SIDES)
+                        .mapToObj(side -> new PhotoStart(network, input.orElse(square(side)))))
+            .toList();
+    return starts.reversed().stream()
+        .filter(start -> MobileNet.takes(start.input) && budget.holds(start.footprint()))
+        .findFirst()
+        .orElse(starts.getFirst());
+  }
+
+  private Footprint footprint() {
+    LayerStack stack = network.withoutWeights(input).withHead(CLASSES).stack();
+    return new Footprint(
+        OTHER_BYTES + (long) Float.BYTES * stack.layout().size(), stack.multiplications());
   }
 
   private static MobileNet network(DeviceBudget budget) {
@@ -56,7 +92,9 @@ record PhotoStart(MobileNet network, Shape input) {
     return new Shape(3, side, side);
   }
 
-  /** A cut to a share of the weights leaves about that share to the power 2/3, unless it is deep. */
+  /**
+   * A cut to a share of the weights leaves about that share to the power 2/3, unless it is deep.
+   */
   private static double multiplications(MobileNet network, int side, DeviceBudget budget) {
     LayerStack stack = network.withoutWeights(square(side)).withHead(2).stack();
     double share = (double) budget.maxBytes() / Float.BYTES / stack.layout().size();

@@ -114,6 +114,15 @@ class PretrainedTest {
     assertThat(run.getPruning().getPolicy()).isEqualTo(policy);
   }
 
+  @ParameterizedTest
+  @CsvSource({"max-macs=4M, 48", "max-macs=2M, 64", "max-size=150kB, 80"})
+  void withoutPruningTheStartFits(String budget, int side) throws IOException {
+    Overrides dense = new Overrides().set(budget).set("pruning.policy=none");
+
+    assertThat(suited(dense, 100, 2).definition().getArchitecture().getInputShape())
+        .containsExactly(3, side, side);
+  }
+
   @Test
   void aRefusalNamesABudgetThatWorks() throws IOException {
     Overrides tiny = new Overrides().set("max-size=1kB").set("max-macs=1k");
