@@ -136,7 +136,7 @@ def our_coalition(trial, options):
     partners = [join(f"{name}.invitation", "--data", trial.digits_of(name)) for name in PARTNERS]
     for partner in partners:
         partner.wait_for(r"Ready\.")
-    settings = [*options, "--rounds", trial.rounds, "--seed", trial.seed]
+    settings = [*options, "--model", "lenet5", "--rounds", trial.rounds, "--seed", trial.seed]
     return coalition_figures(trial, trial.start(OURS, "run", "start", "--watch", *settings), wire, server, partners)
 
 
