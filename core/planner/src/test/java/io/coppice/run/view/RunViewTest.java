@@ -37,6 +37,7 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
+import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.SumSkipped;
@@ -245,7 +246,7 @@ class RunViewTest {
           view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
     }
     MaskPublished mask = publish(view, 0, Mask.full(run.layout()));
-    for (int round = first; round <= run.lastRound(); round++) {
+    for (int round = first; round < first + evaluations.length; round++) {
       if (round >= 0) {
         ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
         close(view, run, state, mask, round);
@@ -257,6 +258,9 @@ class RunViewTest {
       if (run.decisions().contains(round)) {
         mask = publish(view, round + 1, TestRecords.firstUnits(run, 10));
       }
+    }
+    if (!state.isOver()) {
+      ledger(view, state, new RunStopped(state.round(), "", "", Instant.EPOCH, true));
     }
     ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
     return view;
@@ -340,15 +344,15 @@ class RunViewTest {
 
   /** A finished run whose network of 300 and 100 neurons keeps 10 and 10 after round 1. */
   private RunView cut(Evaluation... evaluations) {
-    return cutTo(null, evaluations);
+    return cutTo(null, evaluations.length, evaluations);
   }
 
-  private RunView cutTo(Long maxMacs, Evaluation... evaluations) {
+  private RunView cutTo(Long maxMacs, int rounds, Evaluation... evaluations) {
     TrainingRun.Builder definition =
         Definitions.run("run")
             .setSignatures(SignatureRule.OPTIONAL)
             .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
-            .setRounds(evaluations.length);
+            .setRounds(rounds);
     definition.getPruning().setPolicy("units");
     definition.setMaxMacs(maxMacs).getPruning().setTargetCost(maxMacs == null ? 0.25 : null);
     definition.getPruning().setDecisions(new DecisionSchedule(1, 1, 1, DecisionUpload.NOTHING));
@@ -378,10 +382,19 @@ class RunViewTest {
 
   @Test
   void aBudgetRulesOutLargerModelsHoweverGoodTheyAre() {
-    RunView harmed = cutTo(280L, right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
+    RunView harmed = cutTo(280L, 3, right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
 
     assertThat(harmed.resultRound()).isEqualTo(2);
     assertThat(Assessment.of(harmed).text()).contains("from 0.9300 to 0.8000", "a larger budget");
+  }
+
+  @Test
+  void anEndBeforeTheModelFitsIsNamed() {
+    Evaluation good = right(92, 92, 0.3);
+
+    assertThat(Assessment.of(cutTo(280L, 8, good)).diagnostic().orElseThrow().toString())
+        .startsWith("Warning: The run ended before its model fitted --max-macs 280");
+    assertThat(Assessment.of(cutTo(280L, 8, good, good, good)).diagnostic()).isEmpty();
   }
 
   @Test

@@ -45,6 +45,8 @@ public record Assessment(Level level, String text) {
     SKIPPED,
     /** The pruned model is clearly worse than a larger one was, or misses a class. */
     OVERPRUNED,
+    /** The run has ended before its model fitted the budget. */
+    OVERSIZED,
     /** The last model is bad. The best one may still be of use. */
     WORSE,
     /** Validation speaks against the result, so it replaces no partner's current model. */
@@ -55,7 +57,7 @@ public record Assessment(Level level, String text) {
 
   /** Judges a run. Before its end, only skipped sums and outages are told. */
   public static Assessment of(RunView run) {
-    Assessment tested = ofModel(run);
+    Assessment tested = withSize(run, ofModel(run));
     Assessment model =
         new Assessment(
             tested.level, (tested.text + " " + run.outages().summary().orElse("")).strip());
@@ -67,6 +69,16 @@ public record Assessment(Level level, String text) {
         "Skipped %s with a far too large norm (round %s); somebody may be sending wrong updates. %s"
             .formatted(Figures.count(rounds.size(), "sum"), Figures.list(rounds, 5), model.text);
     return new Assessment(model.isWarning() ? model.level : Level.SKIPPED, text.strip());
+  }
+
+  private static Assessment withSize(RunView run, Assessment model) {
+    if (!run.endedOverBudget()) {
+      return model;
+    }
+    String text =
+        "The run ended before its model fitted %s, so no partner takes it. %s"
+            .formatted(DeviceBudget.of(run.run().definition()).options(), model.text);
+    return new Assessment(Collections.max(List.of(model.level, Level.OVERSIZED)), text.strip());
   }
 
   private static Assessment ofModel(RunView run) {

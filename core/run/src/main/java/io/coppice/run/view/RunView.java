@@ -1,10 +1,13 @@
 package io.coppice.run.view;
 
 import io.coppice.common.Figures;
+import io.coppice.engine.model.Mask;
+import io.coppice.learning.export.CompactModel;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Fault;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Participant;
@@ -17,6 +20,7 @@ import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
+import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.GaussianAccountant;
@@ -135,6 +139,10 @@ public final class RunView implements AutoCloseable {
   private final Outages outages;
   private final ValidationCurve validation;
   private CostModel cost;
+
+  /** Null unless the run cuts to a budget. */
+  private MaskPublished newestCut;
+
   private InitialPruningProgress initialPruning;
 
   /**
@@ -338,6 +346,7 @@ public final class RunView implements AutoCloseable {
 
   private void take(MaskPublished mask) {
     masks.put(mask.getEffectiveRound(), MaskSize.of(run, mask));
+    newestCut = cutsToBudget() ? mask : null;
     cost = run.cost(mask);
     validation.take(mask);
   }
@@ -807,6 +816,17 @@ public final class RunView implements AutoCloseable {
   private boolean isSmall(double density) {
     double last = newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
     return density <= (cutsToBudget() ? last : LARGER * last);
+  }
+
+  /** Whether the run has trained, but was ended before its cuts had reached the budget. */
+  boolean endedOverBudget() {
+    int last = lastClosedRound();
+    if (newestCut == null || finished().isEmpty() || last < 0 || last >= run.lastRound()) {
+      return false;
+    }
+    Mask mask = LogTensors.fromLog(run.layout(), newestCut.getLayers());
+    return !NetworkLimits.of(run.definition())
+        .hold(CompactModel.network(run.architecture(), mask).stack());
   }
 
   /** Such a run cuts until the model fits, so no model with more weights than the last one does. */
