@@ -116,6 +116,10 @@ class PrunedRunTest {
         .content()
         .contains("Device budget<dd>--max-size 9kB", "Multiplications<dd>", "RAM<dd>about");
     assertThat(early).contains("does not fit --max-size 9kB");
+    assertThat(
+            CommandRun.output(
+                "model", "export", log, "--full-size", "--out=" + temporary.resolve("full.onnx")))
+        .contains("This file does not fit --max-size 9kB");
   }
 
   /** The labels are random. An open run has no secret randomness, so this always ends alike. */

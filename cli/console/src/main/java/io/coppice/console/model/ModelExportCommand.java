@@ -94,6 +94,17 @@ final class ModelExportCommand extends Subcommand {
       if (!isC && !fullSize) {
         OnnxFile.adviceOnSize(written).ifPresent(out::println);
       }
+      // The card's own warning is about the compact file.
+      if (!isC
+          && fullSize
+          && Files.size(file) > card.budget().maxBytes()
+          && card.budget().holds(model)) {
+        card.warn(
+            Diagnostic.warning(
+                "over-budget",
+                "This file does not fit %s; without --full-size, it would.",
+                card.budget().options()));
+      }
       List<Diagnostic> warnings = card.warnings();
       if (int8) {
         card.warn(

@@ -158,6 +158,10 @@ public final class Comparison {
     return MaskPolicy.named(policy).needsDensity() && !options.given.has(Settings.DENSITY);
   }
 
+  private static boolean hasBudget(Overrides given) {
+    return given.get(Settings.MAX_SIZE).isPresent() || given.get(Settings.MAX_MACS).isPresent();
+  }
+
   private void checkOptions() {
     List<String> policies = options.policies;
     if (policies.isEmpty() || new HashSet<>(policies).size() < policies.size()) {
@@ -172,6 +176,11 @@ public final class Comparison {
         throw UserError.badInput(
             "--policies: %s takes over the density of a finished run: add %s.", policy, SOURCE);
       }
+    }
+    if (hasBudget(options.given)
+        && policies.stream().map(options.given::withPolicy).noneMatch(Comparison::hasBudget)) {
+      throw UserError.badInput(
+          "--policies: none of them cuts to a budget; add units, or leave the budget out.");
     }
     if (policies.contains(WidthPolicy.NAME) && !options.given.has(Settings.ALGORITHM)) {
       throw UserError.badInput(
