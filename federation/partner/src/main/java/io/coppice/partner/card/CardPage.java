@@ -109,6 +109,10 @@ final class CardPage {
     boolean takesImages = columns.isEmpty() && card.at("/input/1").asInt() > 1;
     int window = card.at("/input/2").asInt();
     String parameters = Figures.count(card.path("activeParameters").asLong(), "active parameter");
+    String blend =
+        card.path("blend").asBoolean()
+            ? "this file is a blend of its owner's models with the common network: "
+            : "";
     String millis = Figures.digits(1000 * card.path("secondsPerAnswer").asDouble(), 2);
     return present(
         new Fact("Predicts", data.path("label").asText("label") + ": " + outputs),
@@ -117,7 +121,7 @@ final class CardPage {
         new Fact("Field of view", takesImages ? seen(card) : ""),
         new Fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows"),
         new Fact("Date", card.path("trained").asText().replaceFirst("T.*", "")),
-        new Fact("Network", card.path("network").asText() + ", " + parameters),
+        new Fact("Network", blend + card.path("network").asText() + ", " + parameters),
         size(card),
         new Fact("Device budget", ModelCard.budget(card).options()),
         new Fact("File size", Figures.bytes(card.path("bytes").asLong())),

@@ -500,6 +500,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   /** Writes the card for a file that holds the model, and returns the page. */
   public Path writeBeside(Path file) throws IOException {
     measure();
+    model.blend().ifPresent(_ -> json.put("blend", true));
     String text = json.put("bytes", Files.size(file)).put("sha256", digest(file)).toPrettyString();
     String html = CardPage.of(JSON.readTree(text), summary(), warnings());
     Path page = Path.of(file + ".card.html");

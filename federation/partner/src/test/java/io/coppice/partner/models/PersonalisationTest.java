@@ -11,6 +11,7 @@ import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Scores;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.Personalisation.Skipped;
 import io.coppice.planner.Overrides;
 import io.coppice.run.Footprint;
@@ -137,6 +138,8 @@ class PersonalisationTest {
     found.save(file);
 
     assertThat(found.keeps()).isEqualTo(keeps);
+    String page = Files.readString(ModelCard.of(found.model()).writeBeside(file));
+    assertThat(page.contains("Network<dd>this file is a blend")).isEqualTo(keeps.equals("blended"));
     assertThat(Files.size(file)).isLessThanOrEqualTo(maxSize == null ? Long.MAX_VALUE : maxSize);
     assertThat(Footprint.of(found.model()).macs())
         .isLessThanOrEqualTo(maxMacs == null ? Long.MAX_VALUE : maxMacs);
