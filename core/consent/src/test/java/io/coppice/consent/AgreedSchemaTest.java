@@ -369,6 +369,9 @@ class AgreedSchemaTest {
     DataSpec crafted = DataSpec.ofTable(Optional.of(title), classes, columns);
     assertThat(decide(restartWith(adding(title, lines)), crafted))
         .isInstanceOf(ConsentDecision.Ask.class);
+    clinic.options("gaps: [999]");
+    assertThat(restartWith(adding(title, lines)).schema().differences(crafted, false))
+        .contains(new SchemaDifference.NewColumn(title));
     clinic.options("label: " + title);
     assertThat(decide(restartWith(adding(title, lines)), crafted))
         .isInstanceOf(ConsentDecision.Join.class);

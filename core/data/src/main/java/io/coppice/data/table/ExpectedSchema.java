@@ -271,8 +271,11 @@ public final class ExpectedSchema {
     return table.flatMap(own -> own.find(name));
   }
 
-  private static void noteIfNew(Column column, List<SchemaDifference> found) {
-    if (column.agreed().filter(AgreedSchema.Guess::added).isPresent()) {
+  /** The column's own guess would not do, because a change of the options voids it. */
+  private void noteIfNew(Column column, List<SchemaDifference> found) {
+    Optional<AgreedSchema> agreed = table.orElseThrow().options().agreed();
+    if (kinds.get(column) != Kind.MISSING
+        && agreed.filter(own -> own.added().contains(column.title())).isPresent()) {
       found.add(new SchemaDifference.NewColumn(column.name()));
     }
   }
