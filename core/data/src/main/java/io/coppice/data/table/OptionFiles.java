@@ -3,10 +3,12 @@ package io.coppice.data.table;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.coppice.common.NearMiss;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -25,6 +27,8 @@ public final class OptionFiles {
 
   private static final Pattern KEY = Pattern.compile("(?m)^[^\\w\\s#]{0,3}([\\w-]+)\"? *:");
   private static final int MAX_BYTES = 1 << 20;
+  private static final int MAX_DEPTH = 4;
+  private static final String UNREADABLE = "?";
 
   private static final Set<String> KEYS =
       Stream.concat(
@@ -36,11 +40,26 @@ public final class OptionFiles {
 
   /** The text of all options for the data at a path, so that a reader notices a change. */
   public static List<String> contents(Path data) {
-    Path directory = Files.isDirectory(data) ? data : data.toAbsolutePath().getParent();
-    return Stream.concat(
-            Stream.of(directory.resolve(TableOptions.FILE)), misnamed(directory).stream())
-        .map(OptionFiles::text)
-        .toList();
+    return Files.isDirectory(data)
+        ? contents(data, MAX_DEPTH)
+        : contents(data.toAbsolutePath().getParent(), 0);
+  }
+
+  /** Without options of its own, a directory may have its table in a folder further down. */
+  private static List<String> contents(Path directory, int depth) {
+    Path right = directory.resolve(TableOptions.FILE);
+    File[] folders =
+        depth == 0 || Files.exists(right)
+            ? null
+            : directory.toFile().listFiles(one -> !one.isHidden() && one.isDirectory());
+    Stream<String> inner =
+        Stream.of(Objects.requireNonNullElse(folders, new File[0]))
+            .sorted()
+            .flatMap(folder -> contents(folder.toPath(), depth - 1).stream())
+            .filter(text -> !text.isEmpty()) // a new folder changes no option
+            .distinct();
+    Stream<Path> own = Stream.concat(Stream.of(right), misnamed(directory).stream());
+    return Stream.concat(own.map(OptionFiles::text), inner).toList();
   }
 
   /** Whether a file is a schema for tables, and not the settings of a run. */
@@ -87,8 +106,8 @@ public final class OptionFiles {
   private static String text(Path file) {
     try (InputStream in = Files.newInputStream(file)) {
       return new String(in.readNBytes(MAX_BYTES), ISO_8859_1);
-    } catch (IOException _) {
-      return ""; // the reader of the options says what is wrong
+    } catch (IOException _) { // the reader of the options says what is wrong
+      return Files.exists(file, LinkOption.NOFOLLOW_LINKS) ? UNREADABLE : "";
     }
   }
 }

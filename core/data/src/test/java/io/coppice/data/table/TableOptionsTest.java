@@ -109,4 +109,18 @@ class TableOptionsTest {
         .flatMap(Diagnostic::items)
         .containsExactly("transferred (5 rows)");
   }
+
+  @Test
+  void innerAndUnreadableOptionsCountAsAChange() throws IOException {
+    var none = OptionFiles.contents(directory);
+    Path table = write("2026/stays.csv", ROWS);
+    assertThat(OptionFiles.contents(directory)).isEqualTo(none);
+    Path options = write("2026/data.yaml", "ignore: [HIV]");
+    assertThat(OptionFiles.contents(directory)).isNotEqualTo(none);
+
+    Files.delete(options);
+    assertThat(OptionFiles.contents(table)).isEqualTo(none);
+    Files.createDirectory(options); // not even root can read it
+    assertThat(OptionFiles.contents(table)).isNotEqualTo(none);
+  }
 }
