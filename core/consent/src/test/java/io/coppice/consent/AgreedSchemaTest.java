@@ -409,4 +409,18 @@ class AgreedSchemaTest {
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
     assertThat(data.samplesFor(run).train().size()).isEqualTo(60);
   }
+
+  @Test
+  void anEarlierYesDoesNotCoverALabelThatWasClosedSince() throws IOException {
+    List<String> lines = adding("mood", table("patient", ";"));
+    LocalDataSource data = agree("a.csv", lines);
+    List<Feature> columns = List.of(Feature.Number.ofRange("cost", 0, 2000));
+    DataSpec other = DataSpec.ofTable(Optional.of("mood"), List.of("ill", "well"), columns);
+    assertThat(decide(data, other)).isInstanceOf(ConsentDecision.Ask.class);
+    clinic.consent().remember(run(data, other), true);
+    assertThat(decide(data, other)).isInstanceOf(ConsentDecision.Join.class);
+
+    clinic.options("schema: {mood: unused}");
+    assertThat(decide(restartWith(lines), other)).isInstanceOf(ConsentDecision.Ask.class);
+  }
 }

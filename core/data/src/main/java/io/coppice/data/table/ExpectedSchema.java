@@ -205,6 +205,9 @@ public final class ExpectedSchema {
     Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
     if (named.isPresent() && label.isPresent() && !named.equals(label)) {
       found.add(new SchemaDifference.OtherLabel(named.get().name(), label.get().name()));
+      if (kinds.get(named.get()) == Kind.UNREAD) {
+        found.add(new SchemaDifference.UnreadColumn(named.get().name(), named.get().role()));
+      }
     } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
       compare(named.get(), spec.target().isPresent(), found);
     }
