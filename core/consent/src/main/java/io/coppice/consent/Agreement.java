@@ -41,10 +41,16 @@ record Agreement(
     /**
      * It was agreed to, but now reads a column that the table has gained or the owner has closed.
      */
-    OUTDATED;
+    OUTDATED,
+    /** The owner's no to an outdated one. Unlike after DECLINED, runs may have used it. */
+    DISCONTINUED;
 
     boolean isRefusal() {
-      return this == DECLINED || this == NO;
+      return this == DECLINED || this == NO || this == DISCONTINUED;
+    }
+
+    boolean wasAgreed() {
+      return isAgreement() || this == DISCONTINUED;
     }
 
     boolean isAgreement() {

@@ -158,7 +158,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
               derivedFrom,
               false));
     }
-    return answer(run).filter(Answer::isAgreement).isEmpty()
+    if (answer(run).equals(Optional.of(Answer.OUTDATED))) {
+      return with(run, Answer.DISCONTINUED, differences(run), derivedFrom);
+    }
+    return answer(run).filter(Answer::wasAgreed).isEmpty()
         ? with(run, Answer.DECLINED, differences(run), derivedFrom)
         : this;
   }
@@ -167,7 +170,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   Map<String, Answer> answered() {
     Map<String, Answer> said = new TreeMap<>();
     entries.forEach((id, entry) -> said.put(id, entry.answer()));
-    said.values().retainAll(List.of(Answer.YES, Answer.DECLINED, Answer.NO));
+    said.values().removeIf(answer -> answer != Answer.YES && !answer.isRefusal());
     return said;
   }
 
@@ -265,14 +268,15 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   private Stream<Agreement> agreed() {
-    return entries.values().stream().filter(entry -> entry.answer().isAgreement());
+    return entries.values().stream().filter(entry -> entry.answer().wasAgreed());
   }
 
   private Optional<Agreement> find(RunDefinition run) {
     return Optional.ofNullable(entries.get(id(run)));
   }
 
-  private List<SchemaDifference> differences(RunDefinition run) {
+  /** How a run differed from the owner's schema when its latest question came up. */
+  public List<SchemaDifference> differences(RunDefinition run) {
     return find(run).map(Agreement::differences).orElse(List.of());
   }
 

@@ -387,6 +387,13 @@ class AgreedSchemaTest {
     assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Ask.class);
     assertThat(clinic.consent().state().preprocessing().isFirstOpen()).isFalse();
 
+    for (int start = 0; start < 2; start++) {
+      clinic.consent().remember(run(data, spec), false);
+      assertThat(decide(data, spec)).isNotInstanceOf(ConsentDecision.Join.class);
+      assertThat(clinic.consent().state().preprocessing().isDeclined(run(data, spec))).isTrue();
+      assertThat(clinic.consent().state().preprocessing().isFirstOpen()).isFalse();
+    }
+
     clinic.consent().remember(run(data, spec), true);
     assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Join.class);
   }

@@ -250,8 +250,10 @@ final class Questions {
 
   private void askPreprocessing(RunDefinition run) {
     Question.Preprocessing question = preprocessing(run);
+    // After a column was closed, the same preprocessing is a new question.
+    List<?> differences = consent.state().preprocessing().differences(run);
     askOnce(
-        List.of(Subject.PREPROCESSING, question.file()),
+        List.of(Subject.PREPROCESSING, question.file(), differences),
         question,
         yes -> consent.remember(run, yes));
   }
