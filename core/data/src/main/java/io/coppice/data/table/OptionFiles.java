@@ -36,6 +36,8 @@ public final class OptionFiles {
               Stream.of("columns", "words", "classes", "missing", "interval"))
           .collect(Collectors.toSet());
 
+  private static final Set<String> KEYS_OF_RUNS = Set.of("data", "model", "privacy", "training");
+
   private OptionFiles() {}
 
   /** The text of all options for the data at a path, so that a reader notices a change. */
@@ -88,8 +90,13 @@ public final class OptionFiles {
   private static boolean isMeant(Path file, boolean hasRight) {
     String stem = ENDING.matcher(file.getFileName().toString()).replaceFirst("");
     Set<String> keys = keys(file);
-    if (Collections.disjoint(keys, KEYS) || keys.contains("names")) { // or YOLO's file
+    if (keys.contains("names")) { // YOLO's file
       return false;
+    }
+    if (Collections.disjoint(keys, KEYS)) { // its keys may be misspelt, too
+      return stem.equalsIgnoreCase("data")
+          && Collections.disjoint(keys, KEYS_OF_RUNS)
+          && text(file).lines().anyMatch(line -> !line.isBlank() && !line.startsWith("#"));
     }
     return stem.equalsIgnoreCase("data")
         || (!hasRight

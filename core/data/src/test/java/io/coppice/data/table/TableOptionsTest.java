@@ -48,11 +48,19 @@ class TableOptionsTest {
     assertThatThrownBy(() -> table("x")).hasMessageContainingAll(name, "data.yaml is read");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"Ignore: [hiv]", "exclude: [hiv]", "  ignore: [hiv]"})
+  void aMisnamedFileIsRefusedWhateverItsKeys(String text) throws IOException {
+    write("data.yml", text);
+    assertThatThrownBy(() -> table("x")).hasMessageContaining("data.yaml is read");
+  }
+
   @Test
   void otherFilesMayLieBesideATable() throws IOException {
     write("schema.yaml", "label: label\nignore: [hiv]\nschema: {age: number}");
     write("codecov.yml", "coverage: {}\nignore: [tests]");
     write("data.yml", "names: [cat]\nnc: 1");
+    write("data.yaml.txt", "data:\n  classes: [no, yes]");
     assertThat(table("x").features()).contains("hiv");
 
     write("data.yaml", "ignore: [hiv]");
