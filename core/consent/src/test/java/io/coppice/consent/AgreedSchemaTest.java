@@ -430,4 +430,17 @@ class AgreedSchemaTest {
     clinic.options("schema: {mood: unused}");
     assertThat(decide(restartWith(lines), other)).isInstanceOf(ConsentDecision.Ask.class);
   }
+
+  @Test
+  void anExportMayDropADescribedColumnButNotRespellIt() throws IOException {
+    List<String> lines = table("patient", ";");
+    agree("a.csv", adding("mood", lines));
+    clinic.options("schema: {mood: unused}");
+    restartWith(adding("mood", lines));
+
+    assertThatThrownBy(() -> restartWith(adding("Mood", lines)))
+        .hasMessageContaining("Did you mean Mood?");
+    assertThat(restartWith(lines.subList(0, 56)).newest().size()).isEqualTo(55);
+    assertThat(restartWith(lines.subList(0, 51)).newest().size()).isEqualTo(50);
+  }
 }

@@ -607,7 +607,18 @@ public final class Table {
     return options.schema().columns().keySet().stream()
         .filter(title -> !mapping().isDeclaredMissing(title) && !removed.contains(title))
         .filter(title -> !(lacksLabel && labels.contains(title)))
+        .filter(title -> !isDropped(title))
         .toList();
+  }
+
+  /**
+   * Whether an earlier export had this title, and no new one resembles it. Refusing such an export
+   * would keep erased rows in use.
+   */
+  private boolean isDropped(String title) {
+    List<String> unknown =
+        all.keySet().stream().filter(own -> options.guess(own).isEmpty()).toList();
+    return options.guess(title).isPresent() && NearMiss.of(title, unknown).isEmpty();
   }
 
   private void noteUnlistedClasses(Column label) {
