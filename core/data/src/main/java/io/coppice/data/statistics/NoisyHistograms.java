@@ -52,6 +52,12 @@ public final class NoisyHistograms {
   /** A range that clips a larger share of the people is wrong. */
   private static final double MAX_OUTSIDE = 0.1;
 
+  /** A larger share of people without a known label suggests that the schema lacks a class. */
+  private static final double MAX_SKIPPED = 0.2;
+
+  /** The same, if a class seems to be empty. */
+  private static final double MAX_SKIPPED_BESIDE_EMPTY = 0.01;
+
   /** Marks a missing number, because inputs are never NaN. */
   private static final float MISSING = Float.MAX_VALUE;
 
@@ -287,14 +293,17 @@ public final class NoisyHistograms {
             .filter(c -> counts[peopleAt + 1 + c] < 3 * spread)
             .mapToObj(asked.classes()::get)
             .toList();
+    // Honest tables lack some labels, and the sum cannot tell those from unlisted ones.
+    double ofClasses =
+        empty.isEmpty() ? Math.max(MAX_SKIPPED, asked.leftOut()) : MAX_SKIPPED_BESIDE_EMPTY;
     // A number to predict has no list that could lack something, but its cells may be words.
-    double allowed = asked.target().isPresent() ? 0.5 : empty.isEmpty() ? asked.leftOut() : 0;
+    double allowed = asked.target().isPresent() ? 0.5 : ofClasses;
     if (skipped <= Math.max(4 * spread, allowed * people)) {
       return Optional.empty();
     }
     return Optional.of(
         format(
-            "About %,.0f of %,d people have no label, or one that the schema does not allow.%s",
+            "About %,.0f of %,d people have no label, or one that the schema does not allow.%s If they only lack a label, nothing needs correcting.",
             skipped,
             people,
             empty.isEmpty()

@@ -416,13 +416,14 @@ schema:
     assertThat(found.notes()).hasSize(isTooNarrow ? 1 : 0);
   }
 
-  /** Every tenth or fiftieth of 3,000 people has the third class. */
+  /** One in {@code step} of 3,000 people has the third class. */
   @ParameterizedTest
   @CsvSource({
     "10, 'a, b, c', ''",
     "10, 'a, b, c, d', ''",
     "50, 'a, b', ''",
-    "10, 'a, b', does not allow",
+    "12, 'a, b', ''",
+    "4, 'a, b', does not allow",
     "50, 'a, b, cc', 'class cc, so check its spelling'"
   })
   void noisyHistogramsFindAMissingOrMisspeltClass(int step, String classes, String why)
