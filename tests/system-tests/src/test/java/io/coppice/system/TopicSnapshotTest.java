@@ -262,6 +262,18 @@ class TopicSnapshotTest extends CoalitionStory {
   }
 
   @Test
+  void everyDroppedMarkerOfADeletionIsObeyed() throws Exception {
+    create("marked", Map.of());
+    send("marked", 0, "a", "{'x':1,'__deleted':0,'__deleted_at':null,'__operation':'c'}");
+    send("marked", 0, "b", "{'x':1,'__deleted':1}");
+    send("marked", 0, "c", "{'x':1,'__is_deleted':true}");
+    send("marked", 0, "d", "{'x':1,'__deleted_at':'2026-12-01'}");
+    send("marked", 0, "e", "{'x':1,'__operation':'d'}");
+    assertThat(pull("marked", "--rows", "latest").out()).contains("4 deleted keys");
+    assertThat(rows()).containsExactly("{'x':1,'kafka_key':'a'}");
+  }
+
+  @Test
   void theNextRunLeavesOutAnErasedPersonAndSurvivesAHugeExport() throws Exception {
     List<String> lines = Files.readAllLines(PATIENTS);
     String[] titles = lines.getFirst().split(",", -1);

@@ -160,12 +160,25 @@ public final class ChangeLog {
   /** Reads Debezium's markers, in an event or in a flattened one. */
   public static Change change(Map<String, Object> fields) {
     String operation = String.valueOf(fields.get(isEvent(fields) ? "op" : "__op"));
-    if (DELETE.test(operation) || Boolean.parseBoolean(String.valueOf(fields.get("__deleted")))) {
+    if (DELETE.test(operation) || fields.entrySet().stream().anyMatch(ChangeLog::marksDeletion)) {
       return Change.DELETE;
     }
     return operation.equals("t")
         ? Change.TRUNCATE
         : CHANGE.test(operation) ? Change.UPDATE : Change.INSERT;
+  }
+
+  /** {@link #row} drops these fields, so no later check would see them. */
+  private static boolean marksDeletion(Map.Entry<String, Object> field) {
+    String title = field.getKey();
+    String name = title.startsWith(AFTER) ? title.substring(AFTER.length()) : title;
+    if (!name.startsWith("__") || field.getValue() == null) {
+      return false;
+    }
+    String value = field.getValue().toString().strip();
+    return SOFT_DELETE.test(name)
+        ? !value.isEmpty() && !NOT_DELETED.test(value)
+        : OPERATION.test(name) && DELETE.test(value);
   }
 
   private static boolean isEvent(Map<String, Object> fields) {
