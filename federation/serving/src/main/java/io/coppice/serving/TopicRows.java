@@ -206,7 +206,7 @@ final class TopicRows {
    * Whether a row of an earlier snapshot is known to be erased.
    *
    * @param isComplete whether the whole topic was read. Its tombstone may have expired, so a
-   *     missing key then counts, too
+   *     missing key then counts, too, unless some record had no readable key
    */
   boolean isErased(Map<String, Object> row, boolean isComplete) {
     List<Entry> found = new ArrayList<>();
@@ -217,6 +217,6 @@ final class TopicRows {
     }
     return isTruncated
         || found.stream().anyMatch(Entry::deletes)
-        || (found.isEmpty() && isComplete && mode == Rows.latest);
+        || (found.isEmpty() && isComplete && mode == Rows.latest && !byKey.containsKey(Map.of()));
   }
 }

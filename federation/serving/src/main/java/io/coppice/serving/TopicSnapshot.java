@@ -56,8 +56,8 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
     Map<Long, Integer> erased = null;
     try {
       long records = read(found, say);
-      List<byte[]> table = found.table();
       erased = lines(row -> found.isErased(row, true));
+      List<byte[]> table = found.table();
       write(table);
       found.warnings().forEach(say);
       say.accept(

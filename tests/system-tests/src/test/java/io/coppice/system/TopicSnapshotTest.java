@@ -274,6 +274,25 @@ class TopicSnapshotTest extends CoalitionStory {
   }
 
   @Test
+  void aRefusedTopicStillErasesTheKeysThatItLacks() throws Exception {
+    create("moved", Map.of());
+    send("moved", 0, "gone", "{'x':1}");
+    send("moved", 0, "a", "{'x':2}");
+    pull("moved", "--rows", "latest");
+    var first = Map.of(new TopicPartition("moved", 0), RecordsToDelete.beforeOffset(1));
+    admin.deleteRecords(first).all().get();
+    send("moved", 1, "a", "{'x':3}");
+    assertThat(pull("moved", "--rows", "latest").err()).contains("has a key that is also in");
+    assertThat(rows()).containsExactly("{'x':2,'kafka_key':'a'}");
+
+    create("keyless", Map.of());
+    send("keyless", 0, null, "{'x':1}");
+    pull("keyless", "--rows", "all");
+    assertThat(pull("keyless", "--rows", "latest").err()).contains("has no key");
+    assertThat(rows()).containsExactly("{'x':1}");
+  }
+
+  @Test
   void theNextRunLeavesOutAnErasedPersonAndSurvivesAHugeExport() throws Exception {
     List<String> lines = Files.readAllLines(PATIENTS);
     String[] titles = lines.getFirst().split(",", -1);
