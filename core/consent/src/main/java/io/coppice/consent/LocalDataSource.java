@@ -298,6 +298,10 @@ public final class LocalDataSource implements PartnerData {
       }
     } catch (DataFormatException | UserError e) {
       outage = isOutage(e) ? e.getMessage() : null;
+      boolean isErased = !isErasedInMemory && isEmptiedSnapshot();
+      if (isErased) {
+        isErasedInMemory = true;
+      }
       if (!e.getMessage().equals(known)) {
         String effect =
             isErasedInMemory ? "No run gets your data: " : "Your earlier data stay in use: ";
@@ -309,9 +313,21 @@ public final class LocalDataSource implements PartnerData {
                     "No run gets your data until your new options can be applied: "
                         + e.getMessage()));
       }
-      return !optionsRead.equals(optionsBefore);
+      return isErased || !optionsRead.equals(optionsBefore);
     }
     return false;
+  }
+
+  /** Whether 'coppice data pull' may have erased all rows, or deleted a file with erased ones. */
+  private boolean isEmptiedSnapshot() {
+    if (!path.toString().matches("(?i).*\\.(jsonl|ndjson)")) {
+      return false;
+    }
+    try (Stream<String> lines = Files.lines(path)) {
+      return lines.allMatch(String::isBlank);
+    } catch (IOException | UncheckedIOException _) {
+      return Files.notExists(path);
+    }
   }
 
   /** Whether the same files may be readable later. Parsers throw subclasses of IOException. */

@@ -135,6 +135,27 @@ class LocalDataSourceTest {
     assertThat(data.samplesFor(run).train().size()).isEqualTo(199);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anEmptiedSnapshotErasesTheEarlierRows(boolean isDeleted) throws IOException {
+    file = directory.resolve("stays.jsonl");
+    IntFunction<String> row = i -> "{\"age\":%d,\"label\":%d}".formatted(20 + i % 61, i % 2);
+    export("", 200, row);
+    LocalDataSource data = start();
+    export("", 200, _ -> "   ");
+    if (isDeleted) {
+      Files.delete(file);
+    }
+    data.refresh();
+    assertThat(data.refresh()).isTrue();
+    assertThat(data.holdsErasedRows()).isTrue();
+
+    export("", 199, row);
+    data.refresh();
+    data.refresh();
+    assertThat(data.holdsErasedRows()).isFalse();
+  }
+
   private void exportMachines(String title, int machines) throws IOException {
     int rows = 1920 / machines;
     export(

@@ -63,8 +63,9 @@ final class DailyExport {
             why ->
                 Diagnostic.warning(
                     "export-failed",
-                    "%s The previous snapshot stays; the next attempt is in an hour.",
-                    why.getMessage()))
+                    "%s %s next attempt is in an hour.",
+                    why.getMessage(),
+                    Files.exists(export.file()) ? "The previous snapshot stays; the" : "The"))
         .ifPresent(say);
   }
 

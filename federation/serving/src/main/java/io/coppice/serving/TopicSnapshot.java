@@ -192,7 +192,19 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
       Files.setLastModifiedTime(file, FileTime.from(taken.toInstant().plusSeconds(2)));
       say.accept(Diagnostic.info("Removed %s from the previous snapshot.", count));
       return Erasure.REMOVED;
-    } catch (IOException e) {
+    } catch (IOException _) {
+      return discard(count, say);
+    }
+  }
+
+  /** A later process would not know of the erasure, and would train on the file. */
+  private Erasure discard(String count, Consumer<Diagnostic> say) {
+    try {
+      Files.delete(file);
+      say.accept(
+          Diagnostic.info("Deleted %s, because it held %s and could not be changed.", file, count));
+      return Erasure.REMOVED;
+    } catch (IOException _) {
       say.accept(
           Diagnostic.warning(
               "erased-rows-remain",
