@@ -17,10 +17,13 @@ import java.util.concurrent.ExecutionException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.ListOffsetsResult.ListOffsetsResultInfo;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -126,6 +129,14 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
     } catch (UserError _) {
       return "";
     }
+  }
+
+  /** Where the partitions end, including the records of open transactions. */
+  Map<TopicPartition, ListOffsetsResultInfo> ends(List<TopicPartition> partitions)
+      throws InterruptedException {
+    Map<TopicPartition, OffsetSpec> latest = new HashMap<>();
+    partitions.forEach(one -> latest.put(one, OffsetSpec.latest()));
+    return ask(admin -> admin.listOffsets(latest).all().get());
   }
 
   /** A consumer of committed records. It has no group, even if the properties name one. */

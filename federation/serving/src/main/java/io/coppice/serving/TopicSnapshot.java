@@ -27,6 +27,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.ListOffsetsResult.ListOffsetsResultInfo;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
@@ -81,6 +82,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
         IntStream.range(0, topic.describe().partitions())
             .mapToObj(number -> new TopicPartition(topic.name(), number))
             .toList();
+    Map<TopicPartition, ListOffsetsResultInfo> written = topic.ends(partitions);
     try (KafkaConsumer<byte[], byte[]> consumer = topic.newReader()) {
       consumer.assign(partitions);
       consumer.seekToBeginning(partitions);
@@ -107,6 +109,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
           throw new TimeoutException("The brokers have stopped answering.");
         }
       }
+      checkTransactions(written, consumer.endOffsets(partitions, MAX_SILENCE), say);
       return records;
     } catch (RegistryException | DataFormatException e) {
       throw UserError.failed(e, "%s", UserError.sentence(e));
@@ -119,6 +122,27 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
     return ends.keySet().stream()
         .mapToLong(one -> Math.max(0, ends.get(one) - consumer.position(one, MAX_SILENCE)))
         .sum();
+  }
+
+  /** Names only transactions that outlast the reading, because a busy writer always has one. */
+  private void checkTransactions(
+      Map<TopicPartition, ListOffsetsResultInfo> writtenBefore,
+      Map<TopicPartition, Long> stableNow,
+      Consumer<Diagnostic> say) {
+    long heldBack =
+        stableNow.entrySet().stream()
+            .mapToLong(
+                end -> Math.max(0, writtenBefore.get(end.getKey()).offset() - end.getValue()))
+            .sum();
+    if (heldBack > 0) {
+      say.accept(
+          Diagnostic.warning(
+              "open-transaction",
+              "An open transaction holds back %s of %s, so the snapshot may lack the newest rows"
+                  + " and erasures.",
+              Figures.count(heldBack, "offset"),
+              topic.name()));
+    }
   }
 
   private void checkRetention(boolean startsLate, Consumer<Diagnostic> say)

@@ -210,6 +210,7 @@ class TopicSnapshotTest extends CoalitionStory {
           "compaction has removed half of the 400 committed records",
           () -> pull("stays", options).out().matches("(?s).* from 1?\\d\\d records .*"),
           () -> pull("stays", options).toString());
+      assertThat(pull("stays", options).out()).contains("An open transaction holds back");
     }
     assertThat(rows()).containsExactlyInAnyOrderElementsOf(table.values());
     assertThat(Files.getPosixFilePermissions(directory.resolve("rows.jsonl")))
