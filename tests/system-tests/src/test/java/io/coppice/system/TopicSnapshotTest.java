@@ -2,12 +2,16 @@ package io.coppice.system;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.HttpPort;
+import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
+import io.coppice.console.data.SnapshotOptions;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.schemas.TopicCatalogue;
+import io.coppice.serving.TopicSnapshot;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
@@ -48,6 +52,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
 
 /** A partner trains from a topic of its own Kafka. */
 @Tag("slow")
@@ -291,6 +296,29 @@ class TopicSnapshotTest extends CoalitionStory {
     pull("keyless", "--rows", "all");
     assertThat(pull("keyless", "--rows", "latest").err()).contains("has no key");
     assertThat(rows()).containsExactly("{'x':1}");
+  }
+
+  @Test
+  void aTypoChangesNeitherTheSnapshotNorItsTopic() throws Exception {
+    for (String topic : List.of("first", "second")) {
+      create(topic, Map.of());
+      send(topic, 0, topic, "{'x':1}");
+    }
+    PartnerHome home = new PartnerHome("north", Files.createDirectories(directory.resolve("own")));
+    SnapshotOptions options = CommandLine.populateCommand(new SnapshotOptions(), "--rows=latest");
+    TopicSnapshot first = options.ofPartner(home, address("first")).orElseThrow();
+    assertThat(first.renew(_ -> {}).failure()).isEmpty();
+    home.remember(first.file());
+
+    assertThatThrownBy(() -> options.ofPartner(home, address("frist")))
+        .hasMessageContaining("not available");
+    assertThat(first.file()).content().contains("first");
+    assertThat(options.isInUse(home, address("first"))).isTrue();
+    assertThat(options.isInUse(home, "kafka://other:9092/first")).isFalse();
+
+    assertThat(options.ofPartner(home, address("second"))).isPresent();
+    assertThat(first.file()).content().contains("second").doesNotContain("first");
+    assertThat(options.isInUse(home, address("second"))).isTrue();
   }
 
   @Test

@@ -7,6 +7,7 @@ import io.coppice.serving.TopicSnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -49,7 +50,8 @@ public final class SnapshotOptions {
    *
    * @param data the value of {@code --data}; null for the same as last time
    */
-  public Optional<TopicSnapshot> ofPartner(PartnerHome home, String data) throws IOException {
+  public Optional<TopicSnapshot> ofPartner(PartnerHome home, String data)
+      throws IOException, InterruptedException {
     Path file = snapshotIn(home);
     List<String> last = home.lines(TOPIC);
     boolean resumes = data == null && last.size() > 1 && home.data().equals(Optional.of(file));
@@ -65,29 +67,37 @@ public final class SnapshotOptions {
     String address = resumes ? last.getFirst() : data;
     TopicSnapshot snapshot = snapshot("--data", address, file);
     home.subdirectory("snapshot");
-    if (!last.isEmpty() && !isSame(last, address)) {
-      Files.deleteIfExists(file); // a failure must not fall back to another topic's rows
-    }
-    List<String> now =
-        Stream.concat(
-                Stream.of(address, rows.name()),
-                Stream.ofNullable(config).map(own -> own.toAbsolutePath().toString()))
-            .toList();
+    List<String> now = lines(address);
     if (!now.equals(last)) {
+      if (!last.isEmpty()) {
+        replace(snapshot);
+      }
       home.write(TOPIC, "The topic that this partner trains from.", now.stream());
     }
     return Optional.of(snapshot);
   }
 
-  /** Whether a partner reads this topic already, and in the same way. */
-  public boolean isInUse(PartnerHome home, String address) {
-    return home.data().equals(Optional.of(snapshotIn(home))) && isSame(home.lines(TOPIC), address);
+  /** Tries a changed source in another file, so that a typo leaves the previous snapshot alone. */
+  private static void replace(TopicSnapshot snapshot) throws IOException, InterruptedException {
+    Path trial = snapshot.file().resolveSibling("trial.jsonl");
+    Optional<UserError> failure =
+        new TopicSnapshot(snapshot.topic(), snapshot.rows(), trial).renew(_ -> {}).failure();
+    if (failure.isPresent()) {
+      throw failure.get();
+    }
+    Files.move(trial, snapshot.file(), StandardCopyOption.ATOMIC_MOVE);
   }
 
-  /** The brokers may have moved. */
-  private boolean isSame(List<String> last, String address) {
-    return last.size() > 1
-        && last.getFirst().endsWith(address.replaceFirst(".*/", "/"))
-        && last.get(1).equals(String.valueOf(rows));
+  /** Whether a partner reads this topic already, and in the same way. */
+  public boolean isInUse(PartnerHome home, String address) {
+    return home.data().equals(Optional.of(snapshotIn(home)))
+        && home.lines(TOPIC).equals(lines(address));
+  }
+
+  private List<String> lines(String address) {
+    return Stream.concat(
+            Stream.of(address, String.valueOf(rows)),
+            Stream.ofNullable(config).map(own -> own.toAbsolutePath().toString()))
+        .toList();
   }
 }
