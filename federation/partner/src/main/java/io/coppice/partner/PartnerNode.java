@@ -562,7 +562,7 @@ public final class PartnerNode implements AutoCloseable {
 
     private void renew(DailyExport own) {
       try {
-        if (own.renewIfDue() && own.protect(data)) {
+        if (!isWithdrawn && own.renewIfDue() && own.protect(data)) {
           onNewData(List.of());
         }
       } catch (InterruptedException e) {
