@@ -86,16 +86,18 @@ class BadInputTest {
           --partition     | by:site         | --partition: There is no column site, because these data are not a table.
           --partition     | file:TMP/none   | --partition: There is no file TMP/none.
           --link          | 1mb             | --link: '1mb' is not a speed: write it like 512kbit, 1mbit or 1.5mbit.
-          --link          | 10kbit          | --link: A dense update takes up to 6:35; it must take less than agents.deadline and 15 minutes.
-          --set           | cost=file:TMP/free.json | --set: cost: Cost model file:TMP/free.json: a weight of layer fc1 takes 0.0 seconds; it must take more than 0.
+          --model lenet5 --link | 10kbit    | --link: A dense update takes up to 6:35; it must take less than agents.deadline and 15 minutes.
+          --model lenet5 --set | cost=file:TMP/free.json | --set: cost: Cost model file:TMP/free.json: a weight of layer fc1 takes 0.0 seconds; it must take more than 0.
           --set           | algorithm=statistics | algorithm is statistics, which trains no network; leave it out, and read a table's statistics afterwards with 'coppice statistics --dir'.
           --batch         | 61              | training.batch is 61; it must be at most the number of training images, 60.
           --set           | agents.trusted-keys=TMP/one-key | --set: agents.trusted-keys has keys for 1 agents; it must have at least agents.expected, 2.
           --report        | TMP/none/r.json | --report TMP/none/r.json cannot be written: there is no directory TMP/none.
           --report        | TMP             | --report TMP cannot be written: it is a directory.
           """)
-  void demoNamesBadInputAndWritesNothing(String option, String value, String sentence) {
-    CommandRun run = demo(option, here(value));
+  void demoNamesBadInputAndWritesNothing(String options, String value, String sentence) {
+    List<String> arguments = new ArrayList<>(List.of(options.split(" ")));
+    arguments.add(here(value));
+    CommandRun run = demo(arguments.toArray(String[]::new));
     assertThat(run.err().strip()).isEqualTo(here(sentence));
     assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
     assertThat(run.out()).isEmpty();
