@@ -10,6 +10,7 @@ import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.schemas.Topic;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -73,6 +74,7 @@ class BenchmarksTest {
     }
   }
 
+  /** Except for the definition, which a process also reads to check the log's format. */
   private static void assertEachRecordCameOnce(EventLog log, String downloaded) {
     try (LogReader reader = new LogReader(log.cluster())) {
       List.of(Topic.RUNS, Topic.ROUNDS, Topic.MASKS, Topic.AGGREGATES)
@@ -81,10 +83,9 @@ class BenchmarksTest {
           reader,
           entry -> {
             String value = new String(entry.value(), ISO_8859_1);
-            assertThat(downloaded.indexOf(value))
+            assertThat(Pattern.compile(value, Pattern.LITERAL).matcher(downloaded).results())
                 .as("%s@%d", entry.topic(), entry.offset())
-                .isNotNegative()
-                .isEqualTo(downloaded.lastIndexOf(value));
+                .hasSizeBetween(1, entry.topic() == Topic.RUNS ? 2 : 1);
           });
     }
   }
