@@ -15,7 +15,6 @@ const navigation = {
     'Your PyTorch script': 'docs/pytorch.md',
     'Photos and a camera': 'docs/camera.md',
     'Make predictions': 'docs/predict.md',
-    'Compare policies': 'docs/compare.md',
     Limits: 'docs/limits.md',
     Alternatives: 'docs/alternatives.md',
   },
@@ -49,7 +48,7 @@ const navigation = {
     Architecture: 'docs/architecture.md',
     'Pruning policies': 'docs/policies.md',
     'Write an algorithm': 'docs/algorithms.md',
-    Research: 'docs/research.md',
+    'Compare policies': 'docs/research.md',
   },
   Reference: {
     Settings: 'docs/settings.md',

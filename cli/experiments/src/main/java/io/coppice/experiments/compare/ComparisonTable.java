@@ -135,7 +135,7 @@ final class ComparisonTable {
         duration(at.estimatedSeconds));
   }
 
-  /** Returns the comparison's figures as CSV (docs/compare.md). */
+  /** Returns the comparison's figures as CSV (docs/research.md). */
   String csv() {
     StringBuilder csv =
         new StringBuilder(
