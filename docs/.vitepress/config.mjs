@@ -31,7 +31,6 @@ const navigation = {
   Operator: {
     'Host a coalition': 'docs/coalitions.md#the-operator',
     'Continue a model': 'docs/series.md',
-    'Watch in a browser': 'docs/page.md',
     'Back up and restore': 'docs/years.md#back-up-and-restore',
     'Start and watch runs': 'docs/runs.md',
     Kubernetes: 'docs/kubernetes.md',

@@ -68,6 +68,14 @@ class CloneGuidesTest {
         operator.shell(guide.next("finish"));
         start.await("good enough");
       }
+      String reason = "the web page has its own tests";
+      guide.skip("./coppice page --dir DIR", reason);
+      guide.skip(
+          "./coppice page --bootstrap localhost:9092"
+              + " --registry http://localhost:8081/apis/ccompat/v7",
+          reason);
+      guide.skip("openssl rand -hex 16 > token", reason);
+      guide.skip("./coppice page --dir DIR --listen 0.0.0.0 --token-file token", reason);
     }
   }
 
