@@ -26,7 +26,6 @@ const navigation = {
     'Thin links': 'docs/thin-links.md',
     'Model files': 'docs/model-files.md',
     'Java API': 'docs/java.md',
-    Microcontrollers: 'docs/microcontrollers.md',
   },
   Operator: {
     'Host a coalition': 'docs/coalitions.md#the-operator',

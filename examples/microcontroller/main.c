@@ -1,4 +1,4 @@
-/* Asks digits.c, from 'coppice model export', which digit an image shows. See docs/microcontrollers.md. */
+/* Asks digits.c, from 'coppice model export', which digit an image shows. See docs/model-files.md. */
 int digits_predict(const float input[784], float output[10]);
 extern const char *const digits_classes[];
 int puts(const char *line);

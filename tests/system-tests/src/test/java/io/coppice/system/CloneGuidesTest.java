@@ -85,34 +85,35 @@ class CloneGuidesTest {
       for (String tool : List.of("arm-none-eabi-gcc", "qemu-system-arm", "curl")) {
         Tools.need(laptop.type("command -v " + tool).exitCode() == 0, tool);
       }
-      microcontrollers(laptop);
-      modelFiles(laptop);
+      try (Guide guide = new Guide("docs/model-files.md")) {
+        String exportBest = guide.next("coppice-data/...", "small");
+        String exportRound = guide.next("coppice-data/...", "small");
+        String service = guide.next("8000");
+        String request = guide.next("8000");
+        // The page's last section goes first, because it trains the run that the others need.
+        microcontroller(laptop, guide);
+        String run = laptop.shell(exportBest).replaceFirst("(?s).*?Run (\\S+),.*", "$1");
+        assertThat(laptop.shell(exportRound.replace("RUN", run))).contains("after round 20");
+        imageService(laptop, service, request);
+      }
     }
   }
 
-  private static void microcontrollers(Machine laptop) {
-    try (Guide guide = new Guide("docs/microcontrollers.md")) {
-      laptop.shell(guide.next("demo") + " --agents 2 --partition iid --rounds 21");
-      assertThat(laptop.shell(guide.next("export"))).contains("digits_predict() needs");
-      guide.skip("sudo apt-get install gcc-arm-none-eabi qemu-system-arm", "it needs root");
-      laptop.shell(guide.next("board=") + "; " + guide.next("gcc"));
-      assertThat(laptop.shell(guide.next("qemu"))).isEqualTo("7\n");
-    }
+  private static void microcontroller(Machine laptop, Guide guide) {
+    laptop.shell(guide.next("demo") + " --agents 2 --partition iid --rounds 21");
+    assertThat(laptop.shell(guide.next("export"))).contains("digits_predict() needs");
+    guide.skip("sudo apt-get install gcc-arm-none-eabi qemu-system-arm", "it needs root");
+    laptop.shell(guide.next("board=") + "; " + guide.next("gcc"));
+    assertThat(laptop.shell(guide.next("qemu"))).isEqualTo("7\n");
   }
 
-  private static void modelFiles(Machine laptop) throws IOException {
-    try (Guide guide = new Guide("docs/model-files.md")) {
-      String exported = laptop.shell(guide.next("coppice-data/...", "small"));
-      String run = exported.replaceFirst("(?s).*?Run (\\S+),.*", "$1");
-      assertThat(laptop.shell(guide.next("coppice-data/...", "small").replace("RUN", run)))
-          .contains("after round 20");
-
-      String port = String.valueOf(FreePorts.next());
-      String java = "PATH='%s/bin' ".formatted(System.getProperty("java.home"));
-      laptop.type(java + guide.next("8000", port)).await("Send images");
-      drawSeven(laptop.file("seven.png"));
-      assertThat(laptop.shell(guide.next("8000", port) + " -sS --noproxy '*'")).startsWith("7 ");
-    }
+  private static void imageService(Machine laptop, String service, String request)
+      throws IOException {
+    String port = String.valueOf(FreePorts.next());
+    String java = "PATH='%s/bin' ".formatted(System.getProperty("java.home"));
+    laptop.type(java + service.replace("8000", port)).await("Send images");
+    drawSeven(laptop.file("seven.png"));
+    assertThat(laptop.shell(request.replace("8000", port) + " -sS --noproxy '*'")).startsWith("7 ");
   }
 
   private static void drawSeven(Path file) throws IOException {
