@@ -34,7 +34,6 @@ const navigation = {
     'Start and watch runs': 'docs/runs.md',
     Kubernetes: 'docs/kubernetes.md',
     Operations: 'docs/operations.md',
-    Upgrade: 'docs/upgrade.md',
   },
   Auditor: {
     'Audit a run': 'docs/audit.md',

@@ -81,7 +81,8 @@ public final class LogFormat {
       return Optional.empty();
     }
     return Optional.of(
-        "%s has %s format than this version of Coppice reads, so it is left untouched; open it with the version that wrote it (docs/upgrade.md#older-formats)."
+        ("%s has %s format than this version of Coppice reads, so it is left untouched; open it"
+                + " with the version that wrote it (docs/operations.md#what-stays-compatible).")
             .formatted(what, Collections.max(formats) < CURRENT ? "an older" : "a newer"));
   }
 }

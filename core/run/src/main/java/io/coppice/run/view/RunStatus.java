@@ -157,7 +157,7 @@ public record RunStatus(
   public static String silence(RunView run) {
     Instant due = run.run().definition().getCreatedAt().plus(TIME_TO_JOIN);
     return run.hasSilentAgents() && Instant.now().isAfter(due)
-        ? "Silent agents may be offline, or too old for this run (docs/upgrade.md)."
+        ? "Silent agents may be offline, or too old for this run (docs/operations.md#upgrade)."
         : "";
   }
 
