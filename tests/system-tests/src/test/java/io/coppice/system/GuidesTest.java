@@ -31,9 +31,11 @@ class GuidesTest extends CoalitionStory {
   void hospitals() throws IOException {
     coalitions();
     statistics();
-    series();
-    thinLinks();
-    years();
+    try (Guide retraining = new Guide("docs/retraining.md")) {
+      series(retraining);
+      thinLinks();
+      years(retraining);
+    }
   }
 
   private void coalitions() throws IOException {
@@ -91,16 +93,14 @@ class GuidesTest extends CoalitionStory {
     }
   }
 
-  private void series() throws IOException {
-    try (Guide guide = new Guide("docs/series.md")) {
-      assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");
-      awaitEnd("tumours-2");
-      awaitChoice(reader, "tumours-2"); // a partner that is two runs behind would skip this model
-      operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
-      agree("At least 2 other runs have used the same data");
-      awaitEnd("tumours-3");
-      assertThat(operator.shell(guide.next("--dry-run"))).contains("newest.csv");
-    }
+  private void series(Guide guide) throws IOException {
+    assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");
+    awaitEnd("tumours-2");
+    awaitChoice(reader, "tumours-2"); // a partner that is two runs behind would skip this model
+    operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
+    agree("At least 2 other runs have used the same data");
+    awaitEnd("tumours-3");
+    assertThat(operator.shell(guide.next("--dry-run"))).contains("newest.csv");
   }
 
   private void thinLinks() throws IOException {
@@ -111,36 +111,33 @@ class GuidesTest extends CoalitionStory {
     }
   }
 
-  private void years() throws IOException {
-    try (Guide guide = new Guide("docs/years.md")) {
-      String needsRoot = "it changes the services of this machine";
-      guide.skip(
-          "coppice join clinic-a.invitation --data patients.csv --install-service", needsRoot);
-      assertThat(reader.shell(guide.next("join"))).contains("No question is open.");
-      guide.skip("coppice join --remove-service", needsRoot);
+  private void years(Guide guide) throws IOException {
+    String needsRoot = "it changes the services of this machine";
+    guide.skip("coppice join clinic-a.invitation --data patients.csv --install-service", needsRoot);
+    assertThat(reader.shell(guide.next("join"))).contains("No question is open.");
+    guide.skip("coppice join --remove-service", needsRoot);
 
-      awaitChoice(reader, "tumours-4");
-      assertThat(reader.shell(guide.next("model use"))).contains("current model is tumours-2");
-      assertThat(reader.shell(guide.next("previous"))).contains("current model is tumours-1");
+    awaitChoice(reader, "tumours-4");
+    assertThat(reader.shell(guide.next("model use"))).contains("current model is tumours-2");
+    assertThat(reader.shell(guide.next("previous"))).contains("current model is tumours-1");
 
-      assertThat(operator.shell(guide.next("invite"))).contains("clinic-d.invitation");
-      assertThat(operator.shell(guide.next("--withdraw"))).contains("is no longer invited");
+    assertThat(operator.shell(guide.next("invite"))).contains("clinic-d.invitation");
+    assertThat(operator.shell(guide.next("--withdraw"))).contains("is no longer invited");
 
-      operator.shell(guide.next("/mnt/archive", "archive"));
-      assertThat(operator.shell(guide.next("/mnt/archive", "archive"))).contains("is verified.");
+    operator.shell(guide.next("/mnt/archive", "archive"));
+    assertThat(operator.shell(guide.next("/mnt/archive", "archive"))).contains("is verified.");
 
-      joins.values().forEach(Command::kill);
-      host.kill();
-      operator.shell(guide.next("rm"));
-      operator
-          .type(guide.next("new.example.org", "127.0.0.1:" + FreePorts.next()))
-          .await("Ctrl-C ends it");
-      Files.copy(operator.file("coalition/moved.txt"), reader.file("moved.txt"));
-      reader.shell(guide.next("moved.txt"));
-      reader.type(guide.next("join")).await("Ready.");
-      assertThat(reader.shell("coppice run list --command-config clinic-a/relay.properties"))
-          .contains("tumours-4");
-    }
+    joins.values().forEach(Command::kill);
+    host.kill();
+    operator.shell(guide.next("rm"));
+    operator
+        .type(guide.next("new.example.org", "127.0.0.1:" + FreePorts.next()))
+        .await("Ctrl-C ends it");
+    Files.copy(operator.file("coalition/moved.txt"), reader.file("moved.txt"));
+    reader.shell(guide.next("moved.txt"));
+    reader.type(guide.next("join")).await("Ready.");
+    assertThat(reader.shell("coppice run list --command-config clinic-a/relay.properties"))
+        .contains("tumours-4");
   }
 
   private void accept(String name, String join) throws IOException {

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The stories of docs/coalitions.md and docs/years.md, with everybody's mishaps. The hospitals'
- * only way out is a proxy.
+ * The stories of docs/coalitions.md and docs/retraining.md, with everybody's mishaps. The
+ * hospitals' only way out is a proxy.
  */
 @Tag("slow")
 @Order(2)

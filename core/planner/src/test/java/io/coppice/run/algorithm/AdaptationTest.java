@@ -30,7 +30,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /**
- * Measures what new units are worth, for docs/series.md. Trains as agents do, but without a log.
+ * Measures what new units are worth, for docs/retraining.md. Trains as agents do, but without a
+ * log.
  */
 @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
 class AdaptationTest {
