@@ -15,8 +15,7 @@ const navigation = {
     'Your PyTorch script': 'docs/pytorch.md',
     'Photos and a camera': 'docs/camera.md',
     'Make predictions': 'docs/predict.md',
-    Limits: 'docs/limits.md',
-    Alternatives: 'docs/alternatives.md',
+    'Limits and alternatives': 'docs/limits.md',
   },
   Partner: {
     'Join a coalition': 'docs/coalitions.md',
