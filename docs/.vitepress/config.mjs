@@ -6,11 +6,16 @@ import { slug } from 'github-slugger'
 import { defineConfig } from 'vitepress'
 
 const navigation = {
-  'Try it': {
+  'Start here': {
     'What Coppice is': 'README.md',
-    'The demo': 'docs/demo.md',
+    '1. The demo': 'docs/demo.md',
+    '2. Your own data': 'docs/data.md',
+    '3. Train with others': 'docs/coalitions.md',
+    '4. Privacy': 'docs/privacy.md',
+    '5. Audit a run': 'docs/audit.md',
+  },
+  'Try more': {
     Results: 'docs/results.md',
-    'Your own data': 'docs/data.md',
     'Your own model': 'docs/models.md',
     'Your PyTorch script': 'docs/pytorch.md',
     'Photos and a camera': 'docs/camera.md',
@@ -18,8 +23,7 @@ const navigation = {
     'Limits and alternatives': 'docs/limits.md',
   },
   Partner: {
-    'Join a coalition': 'docs/coalitions.md',
-    Privacy: 'docs/privacy.md',
+    'Join a coalition': 'docs/coalitions.md#a-partner',
     Statistics: 'docs/statistics.md',
     'Retrain for years': 'docs/retraining.md',
     'Thin links': 'docs/thin-links.md',
@@ -34,7 +38,6 @@ const navigation = {
     Operations: 'docs/operations.md',
   },
   Auditor: {
-    'Audit a run': 'docs/audit.md',
     'The protocol of private runs': 'docs/privacy-protocol.md',
     'Report a security hole': 'SECURITY.md',
   },
@@ -88,9 +91,9 @@ function readAsGitHubDoes(markdown) {
   })
 }
 
-const sidebar = Object.entries(navigation).map(([reader, pages]) => ({
+const sidebar = Object.entries(navigation).map(([reader, pages], index) => ({
   text: reader,
-  collapsed: true,
+  collapsed: index > 0,
   items: Object.entries(pages).map(([text, file]) => ({ text, link: route(file) })),
 }))
 
