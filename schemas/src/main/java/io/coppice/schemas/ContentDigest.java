@@ -22,8 +22,8 @@ import org.apache.avro.specific.SpecificRecord;
  */
 /*
  *  The digest covers the fields in the order of the schema: integers big-endian, doubles by their
- *  bits, strings and bytes after their length, lists after their count. docs/log-format.md lists
- *  the fields of every record.
+ *  bits, strings and bytes after their length, lists after their count. docs/log-format.md has the
+ *  rules and examples.
  *
  *  A new field needs a default. A field with its default value is left out, so older records keep
  *  their digests. Any other value comes after the number -1, which is never a length, and the

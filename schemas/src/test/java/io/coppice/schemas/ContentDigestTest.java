@@ -150,7 +150,7 @@ class ContentDigestTest {
     return ByteBuffer.wrap(bytes);
   }
 
-  /** A separate program computed the digest from the table in docs/log-format.md. */
+  /** A separate program computed the digest by the rules in docs/log-format.md. */
   @Example
   void aMaskWithItsCostHasTheLayoutThatIsWrittenDown() {
     CostCoefficients cost = new CostCoefficients("measured", 0.5, 1e-6, List.of(2e-6), 1.0);
