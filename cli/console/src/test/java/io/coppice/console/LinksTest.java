@@ -54,7 +54,12 @@ class LinksTest {
   void docsStayShort() {
     assertThat(docs().mapToInt(page -> page.text().split("\\s+").length).sum())
         .as("words in docs/*.md; to add some, cut others")
-        .isLessThanOrEqualTo(40_000);
+        .isLessThanOrEqualTo(38_000);
+  }
+
+  @Test
+  void pagesStayFew() {
+    assertThat(docs()).as("docs/*.md; to add a page, merge others").hasSizeLessThanOrEqualTo(28);
   }
 
   private static Stream<Markdown> docs() {
