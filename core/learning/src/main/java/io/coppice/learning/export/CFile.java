@@ -26,8 +26,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A model as one C function that needs no library and no heap (docs/model-files.md). The file
- * has the constants, the functions of {@code layers.c} that it calls, and a call for each layer.
+ * A model as one C function that needs no library and no heap (docs/model-files.md). The file has
+ * the constants, the functions of {@code layers.c} that it calls, and a call for each layer.
  */
 public final class CFile {
 
