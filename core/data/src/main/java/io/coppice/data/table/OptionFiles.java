@@ -25,6 +25,16 @@ public final class OptionFiles {
   private static final Pattern ENDING =
       Pattern.compile("(?i)[._,-](ya?ml|yam|ymal|yalm)(\\.txt|\\.ya?ml)?\\s*$");
 
+  /** A table may have such a name, too, so only a key that protects people marks it as options. */
+  private static final Pattern OTHER_FORMAT =
+      Pattern.compile("(?i)data(\\.(txt|json|toml|ini|conf|cfg))?");
+
+  private static final Pattern PROTECTION =
+      Pattern.compile(
+          "(?m)(^|[{,]) *\"?(ignore\"? *[:=]\\s*[-\\[]|together\"? *[:=] *\"?\\p{Alpha})");
+
+  private static final int MAX_OTHER_BYTES = 4096;
+
   private static final Pattern KEY = Pattern.compile("(?m)^[^\\w\\s#]{0,3}([\\w-]+)\"? *:");
   private static final int MAX_BYTES = 1 << 20;
   private static final int MAX_DEPTH = 4;
@@ -78,7 +88,8 @@ public final class OptionFiles {
     // Some file systems find Data.yaml under the right name.
     boolean ignoresCase = hasRight && !names.contains(TableOptions.FILE);
     return names.stream()
-        .filter(name -> ENDING.matcher(name).find() && !name.equals(TableOptions.FILE))
+        .filter(name -> ENDING.matcher(name).find() || OTHER_FORMAT.matcher(name).matches())
+        .filter(name -> !name.equals(TableOptions.FILE))
         .filter(name -> !(ignoresCase && name.equalsIgnoreCase(TableOptions.FILE)))
         .sorted()
         .map(directory::resolve)
@@ -88,6 +99,9 @@ public final class OptionFiles {
 
   /** Received schemas, old copies and the files of other tools may lie beside a table, too. */
   private static boolean isMeant(Path file, boolean hasRight) {
+    if (OTHER_FORMAT.matcher(file.getFileName().toString()).matches()) {
+      return file.toFile().length() <= MAX_OTHER_BYTES && PROTECTION.matcher(text(file)).find();
+    }
     String stem = ENDING.matcher(file.getFileName().toString()).replaceFirst("");
     Set<String> keys = keys(file);
     if (keys.contains("names")) { // YOLO's file

@@ -55,8 +55,24 @@ class TableOptionsTest {
     assertThatThrownBy(() -> table("x")).hasMessageContaining("data.yaml is read");
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          data      | ignore: [hiv]
+          data.txt  | together: age
+          data.json | {"label": "label", "ignore": ["hiv"]}
+          data.toml | ignore = ["hiv"]
+          """)
+  void optionsInAnotherFormatAreRefused(String name, String text) throws IOException {
+    write(name, text);
+    assertThatThrownBy(() -> table("x")).hasMessageContainingAll(name, "data.yaml is read");
+  }
+
   @Test
   void otherFilesMayLieBesideATable() throws IOException {
+    write("data.json", "[{\"ignore\": 0, \"label\": 1}]");
     write("schema.yaml", "label: label\nignore: [hiv]\nschema: {age: number}");
     write("codecov.yml", "coverage: {}\nignore: [tests]");
     write("data.yml", "names: [cat]\nnc: 1");
