@@ -97,7 +97,7 @@ public final class OnnxFile {
         .map(
             percent ->
                 percent
-                    + " % of its weights are pruned, but ONNX stores them as zeros, so the file hardly shrinks. For a small file, train with --max-size.");
+                    + " % of its weights are pruned, but ONNX stores and multiplies them as zeros, so the file hardly shrinks. For a small file, train with --max-size.");
   }
 
   private static ModelProto proto(TrainedModel model, String coppiceVersion, boolean isBare) {
