@@ -1,5 +1,7 @@
 package io.coppice.common.user;
 
+import java.lang.ref.WeakReference;
+
 /**
  * Stops a reader before the heap is full. A partner's process ends at the first {@link
  * OutOfMemoryError}, together with its keeper, so catching that error is too late.
@@ -17,16 +19,28 @@ public final class HeapGuard {
    * @throws DataFormatException if they are not available, even after a garbage collection
    */
   public static void check(String where, long further) {
-    if (!fits(further)) {
-      System.gc();
-      if (!fits(further)) {
-        throw DataFormatException.tooLarge(where, null);
-      }
+    if (fits(used() + further)) {
+      return;
+    }
+    // Without a collection, most of what is used may be garbage, which is no reason to refuse.
+    long live = collectGarbage() ? used() : 0;
+    if (!fits(live + further)) {
+      throw DataFormatException.tooLarge(where, null);
     }
   }
 
-  private static boolean fits(long further) {
-    Runtime heap = Runtime.getRuntime();
-    return heap.totalMemory() - heap.freeMemory() + further <= USABLE * heap.maxMemory();
+  /** Returns false if the JVM ignores the request, as with {@code -XX:+DisableExplicitGC}. */
+  private static boolean collectGarbage() {
+    WeakReference<Object> garbage = new WeakReference<>(new Object());
+    System.gc();
+    return garbage.refersTo(null);
+  }
+
+  private static long used() {
+    return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+  }
+
+  private static boolean fits(long bytes) {
+    return bytes <= USABLE * Runtime.getRuntime().maxMemory();
   }
 }
