@@ -91,6 +91,25 @@ class RunViewTest {
   }
 
   @Test
+  void nobodyMissesTheAgentOfASpareKey() {
+    ByteBuffer key = Signatures.encode(Signatures.newKeyPair().getPublic());
+    ByteBuffer spare = Signatures.encode(Signatures.newKeyPair().getPublic());
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setTrustedKeys(
+                List.of(Definitions.trusted("a", key), Definitions.trusted("b", spare)));
+    definition.getParticipation().setExpectedAgents(1);
+    definition.getParticipation().setQuorum(1);
+    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    assertThat(RunStatus.of(view).missing()).containsOnlyKeys("a", "b");
+    ledger(view, state, new AgentAccepted("a", key, 100, 100L, Instant.EPOCH));
+    assertThat(RunStatus.of(view).missing()).isEmpty();
+  }
+
+  @Test
   void saysThatSilentAgentsMayBeTooOld() {
     assertThat(RunStatus.of(waitingSince(Instant.now())).next()).isEmpty();
     RunView view = waitingSince(Instant.now().minusSeconds(61));

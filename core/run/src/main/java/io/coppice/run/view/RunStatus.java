@@ -105,13 +105,14 @@ public record RunStatus(
     SortedMap<String, String> missing = new TreeMap<>();
     if (run.finished().isEmpty()) {
       missing.putAll(run.troubles());
-      run.missingAgents().forEach(agent -> missing.put(agent, "has not joined"));
+      List<String> unjoined = hasEnoughAgents(run) ? List.of() : run.missingAgents();
+      unjoined.forEach(agent -> missing.put(agent, "has not joined"));
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
       // A partner's agent and keeper often have the same reason.
-      for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
+      for (String agent : run.run().isPrivate() ? unjoined : List.<String>of()) {
         if (run.run().partnersOf(List.of(agent)).stream()
             .anyMatch(partner -> missing.get(agent).equals(missing.get(partner)))) {
           missing.remove(agent);
@@ -128,6 +129,17 @@ public record RunStatus(
                               EventText.by(event.getIssuer(), event.getReason()))));
     }
     return missing;
+  }
+
+  /** A definition may have spare keys, whose agents nobody waits for. */
+  private static boolean hasEnoughAgents(RunView run) {
+    return run.agents().size() >= run.run().definition().getParticipation().getExpectedAgents()
+        && !lacksPartners(run);
+  }
+
+  private static boolean lacksPartners(RunView run) {
+    Privacy privacy = run.run().definition().getPrivacy();
+    return privacy != null && run.run().partnersOf(run.agents()).size() < privacy.getQuorum();
   }
 
   private static String next(RunView run, Optional<OpenRound> open) {
@@ -245,9 +257,8 @@ public record RunStatus(
       return patience(run.run()) + " 'coppice run resume' starts it now.";
     }
     Participation participation = run.run().definition().getParticipation();
-    Privacy privacy = run.run().definition().getPrivacy();
     List<String> away = new ArrayList<>(run.missingKeepers());
-    if (privacy != null && run.run().partnersOf(run.agents()).size() < privacy.getQuorum()) {
+    if (lacksPartners(run)) {
       away.addAll(run.missingAgents());
     }
     if (!away.isEmpty()) {
