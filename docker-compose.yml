@@ -1,14 +1,14 @@
 # A whole Coppice on one machine: broker, schema registry, aggregator, pruning service, six agents of three partners with their
 # keepers, and a run with secure aggregation on the shipped digits. It has no differential privacy (docs/privacy.md).
 #
-#   docker compose up -d
-#   docker compose run --rm coppice run watch        # or http://localhost:8085 in a browser
+#   docker compose up        # shows the training and its audit; the page is http://localhost:8085
 #
 # deploy/docker/three-brokers.yml and deploy/docker/secure.yml extend this file; see docs/operations.md.
 
 name: coppice
 
 x-service: &service
+  attach: false # 'up' shows only the service 'run'; 'docker compose logs' has the others
   restart: unless-stopped
   init: true
   read_only: true
@@ -231,14 +231,23 @@ services:
       <<: *health
       test: [CMD, bash, -c, *answers, "8084", /health]
 
-  # Starts the run of deploy/docker/run.yaml, or says that it exists or is finished, and ends.
+  # Starts the run of deploy/docker/run.yaml unless it exists, shows its rounds, audits it, and ends.
   run:
     <<: *program
-    restart: on-failure
-    command: [run, start, --file, /etc/coppice/run.yaml, --if-absent]
-    environment: *settings
-    volumes: ["./deploy/docker/run.yaml:/etc/coppice/run.yaml:ro", "partners:/etc/coppice/partners:ro"]
-    mem_limit: 384m
+    attach: true
+    restart: "no" # an error stays the last line
+    entrypoint: [bash, /etc/coppice/show-run]
+    environment:
+      <<: *settings
+      PAGE_PORT: ${COPPICE_PAGE_PORT:-8085}
+    depends_on:
+      registry: {condition: service_started} # it waits for the registry itself, and says so
+      keys: {condition: service_completed_successfully}
+    volumes:
+      - ./deploy/docker/show-run:/etc/coppice/show-run:ro
+      - ./deploy/docker/run.yaml:/etc/coppice/run.yaml:ro
+      - partners:/etc/coppice/partners:ro
+    mem_limit: 512m
 
   # Lets partners elsewhere take part, once 'coppice invite' has invited them: docs/coalitions.md.
   relay:

@@ -32,7 +32,9 @@ services:
   # Creates users and rights, and ends.
   access:
     extends: {file: docker-compose.yml, service: run}
+    attach: false
     restart: on-failure:5 # 'up' waits for it, and must learn of a failure
+    entrypoint: [coppice]
     command: [acls, apply, --file, /etc/coppice/acls.txt, --users, /etc/coppice/users.txt, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
     environment:
       COPPICE_BOOTSTRAP: kafka:19093
