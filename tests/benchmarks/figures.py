@@ -1,4 +1,4 @@
-"""Repeats the figures of the README, and draws its plots.
+"""Repeats the figures of the README and of docs/results.md, and draws their plot.
 
     python3 tests/benchmarks/figures.py DATA RESULTS [--flower PYTHON]
 
@@ -49,12 +49,6 @@ LEGEND = {
     "together": "together, without noise",
     "noise": "together, with differential privacy",
     "pooled": "all data pooled",
-}
-RACERS = {  # each with its title and colour
-    "unpruned": ("large network, unpruned", "alone"),
-    "pruned": ("large network, pruned while it trains", "together"),
-    "final": ("its final size, dense from the start", "pooled"),
-    "small": ("LeNet-5, dense from the start", "noise"),
 }
 DEFAULT_EPSILON = "3.5"  # what 'run start' chooses with the partners' default answers
 SMALL, LARGE = "250", "20000"  # the most rows that a site uses for its blend
@@ -303,24 +297,8 @@ def race(results, seed, coppice):
 
 def finishes(curves):
     """The last round of each racer, with the calculated time of its traffic on a thin link."""
-    last = pd.DataFrame({name: curves[name][-1] | {"rounds": len(curves[name])} for name in RACERS}).T
+    last = pd.DataFrame({name: curve[-1] | {"rounds": len(curve)} for name, curve in curves.items()}).T
     return last.assign(minutes=last.MB * 8e6 / coalition.IMAGE_LINK / 60)
-
-
-def draw_race(curves, colours, file):
-    figure, axes = new_plot(colours, 2.1)
-    last = finishes(curves)
-    titles, kinds = zip(*RACERS.values())
-    bars = axes.barh(titles, last.MB, 0.62, color=[colours[kind] for kind in kinds])
-    axes.bar_label(bars, padding=6, labels=[
-        f"{it.MB:,.0f} MB in {it.rounds:.0f} rounds"
-        + ("" if it.accuracy >= coalition.TARGET else ", target missed") for it in last.itertuples()])
-    axes.set(xticks=[], xlim=(0, 1.35 * last.MB.max()))
-    axes.set_title(
-        f"Traffic of one partner until the accuracy is {coalition.TARGET}", loc="left", size=10,
-        weight="bold")
-    axes.grid(False)
-    save(figure, file)
 
 
 def draw(scores, colours, file):
@@ -389,13 +367,10 @@ def main():
     curves = {} if options.sets else race(options.results, options.seeds[0], options.coppice)
     if of_tables:
         tables.insert(1, losses(scores))
+        for theme, colours in THEMES.items():
+            draw(scores, colours, options.results / f"results-{theme}.svg")
     if curves:
         tables.append(markdown(finishes(curves)))
-    for theme, colours in THEMES.items():
-        if of_tables:
-            draw(scores, colours, options.results / f"results-{theme}.svg")
-        if curves:
-            draw_race(curves, colours, options.results / f"race-{theme}.svg")
     if options.flower:
         tables += [flower(it, options.flower, options.seeds) for it in ("laptop", "coalition")]
     else:
