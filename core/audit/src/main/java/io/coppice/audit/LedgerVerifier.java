@@ -84,17 +84,6 @@ final class LedgerVerifier implements AutoCloseable {
   }
 
   /**
-   * Checks that the ledger accepted this definition of the run. All other checks rely on it.
-   *
-   * @throws Violation if it accepted another one
-   */
-  static void checkDefinition(EvidenceSource source, RunDefinition run) {
-    try (LedgerVerifier ledger = new LedgerVerifier(source, run)) {
-      ledger.entries.next().ifPresent(ledger::take);
-    }
-  }
-
-  /**
    * Whether the ledger has grown since its end was read. A transaction becomes visible partition by
    * partition, so an aggregate may appear a moment before the ledger's entry.
    */

@@ -40,12 +40,10 @@ public record Prediction(
     warnings = WarningTexts.of(warnings);
   }
 
-  /** Creates a prediction without label, value or probabilities, whose only warning says why. */
-  public static Prediction none(String warning) {
-    return new Prediction(null, Map.of(), null, List.of(warning));
-  }
-
-  /** Like {@link #none(String)}, with a {@linkplain Diagnostic#code code} for the warning. */
+  /**
+   * Creates a prediction without an answer. Its only warning says why, and has this {@linkplain
+   * Diagnostic#code code}.
+   */
   public static Prediction none(String code, String warning) {
     return new Prediction(
         null, Map.of(), null, new WarningTexts(List.of(Diagnostic.warning(code, warning))));

@@ -9,32 +9,6 @@ final class RadixSelect {
   private static final int[] SHIFT = {20, 10, 0};
   private static final int[] BUCKETS = {1 << 11, 1 << 10, 1 << 10};
 
-  /**
-   * Tells the largest of some values.
-   *
-   * @param least bits of the smallest of them
-   * @param ties how many of the values that equal it belong to them
-   */
-  record Largest(int least, int ties) {
-
-    /**
-     * The {@code count} largest.
-     *
-     * @param values bits of non-negative floats
-     */
-    static Largest of(int[] values, int count) {
-      if (count == 0) {
-        return new Largest(Integer.MAX_VALUE, 0);
-      }
-      int least = Float.floatToRawIntBits(select(values.clone(), values.length - count));
-      int above = 0;
-      for (int value : values) {
-        above += value > least ? 1 : 0;
-      }
-      return new Largest(least, count - above);
-    }
-  }
-
   private RadixSelect() {}
 
   /**

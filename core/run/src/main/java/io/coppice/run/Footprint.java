@@ -71,9 +71,4 @@ public record Footprint(long bytes, long macs) {
         ? common
         : common + Blend.architecture(model.architecture()).stack().multiplications();
   }
-
-  /** An upper bound for the units that a mask leaves of a network. */
-  public static Footprint of(TrainingRun run, Architecture network, Mask mask) {
-    return of(run, CompactModel.network(network, mask));
-  }
 }

@@ -165,11 +165,6 @@ public record TrainedModel(
     return mask.layout();
   }
 
-  /** Bytes of all parameters as float32. */
-  public long denseBytes() {
-    return (long) Float.BYTES * parameters.length;
-  }
-
   /** Who made the pretrained weights that the model began with; empty if nobody is named. */
   public String source() {
     return Optional.ofNullable(architecture.onnx())
