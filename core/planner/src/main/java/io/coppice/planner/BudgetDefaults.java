@@ -9,6 +9,7 @@ import static io.coppice.run.settings.Settings.WIDTH;
 import io.coppice.common.user.UserError;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.pruning.CompactStack;
 import io.coppice.pruning.UnitMasks;
@@ -17,7 +18,6 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -47,9 +47,9 @@ final class BudgetDefaults {
         draft.choose(MAX_PARAMETERS, room / Float.BYTES, "the rest of the file is not weights");
       }
       if (draft.usesValidation()) {
-        chooseWidths(draft, NetworkLimits.of(run), network.stack());
+        chooseWidths(draft, DeviceBudget.ofNetwork(run), network.stack());
       } else if (draft.solves()) {
-        boolean fits = NetworkLimits.of(run).hold(start(draft, network));
+        boolean fits = DeviceBudget.ofNetwork(run).holds(start(draft, network));
         boolean cuts = !fits && !new CuttableChannels(network.stack()).readers().isEmpty();
         draft.choose(
             POLICY,
@@ -68,9 +68,9 @@ final class BudgetDefaults {
     return Footprint.of(run, network).bytes() - (long) Float.BYTES * network.layout().size();
   }
 
-  private static void chooseWidths(RunDraft draft, NetworkLimits limits, LayerStack full) {
+  private static void chooseWidths(RunDraft draft, NetworkSize limits, LayerStack full) {
     int widest = RoundControl.MAX_WIDTH;
-    while (widest > RoundControl.MIN_WIDTH && !limits.hold(ofWidth(full, widest))) {
+    while (widest > RoundControl.MIN_WIDTH && !limits.holds(ofWidth(full, widest))) {
       widest--;
     }
     String why = "no wider network fits the budget";

@@ -19,7 +19,6 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
-import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -130,7 +129,7 @@ final class PruningDefaults {
    * @param start the units that the run begins with
    */
   static List<Choice<?>> withinBudget(TrainingRun run, LayerStack start) {
-    if (NetworkLimits.of(run).hold(start)) {
+    if (DeviceBudget.ofNetwork(run).holds(start)) {
       return none("the network fits the budget");
     }
     Choice<?> policy = new Choice<>(POLICY, UnitPruning.NAME, "the network exceeds the budget");

@@ -24,9 +24,9 @@ import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.Predictor;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.relay.CachedFile;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
@@ -135,7 +135,8 @@ class PretrainedTest {
     TrainingRun run = suited(named, 64, 2).definition();
 
     LayerStack network = RunDefinition.architecture(run).stack();
-    assertThat(NetworkLimits.of(run).hold(new CuttableChannels(network).smallest())).isTrue();
+    assertThat(DeviceBudget.ofNetwork(run).holds(new CuttableChannels(network).smallest()))
+        .isTrue();
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.schemas.TrainingRun;
 import java.math.BigDecimal;
@@ -21,6 +22,16 @@ public record DeviceBudget(long maxBytes, long maxMacs) {
     return new DeviceBudget(
         Objects.requireNonNullElse(run.getMaxSize(), UNLIMITED),
         Objects.requireNonNullElse(run.getMaxMacs(), UNLIMITED));
+  }
+
+  /**
+   * The budget in the terms of a network. Decisions count parameters instead of bytes, so that a
+   * change of the export cannot break the audit of an older run.
+   */
+  public static NetworkSize ofNetwork(TrainingRun run) {
+    return new NetworkSize(
+        Objects.requireNonNullElse(run.getPruning().getMaxParameters(), UNLIMITED),
+        of(run).maxMacs);
   }
 
   /** Whether there is any limit. */

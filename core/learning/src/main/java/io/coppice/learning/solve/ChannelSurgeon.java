@@ -3,7 +3,7 @@ package io.coppice.learning.solve;
 import io.coppice.data.Dataset;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.LayerStack;
-import io.coppice.learning.solve.CuttableChannels.Cost;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import java.nio.DoubleBuffer;
@@ -31,7 +31,7 @@ import java.util.function.Supplier;
 public final class ChannelSurgeon implements Solver {
 
   private final LayerStack stack;
-  private final Supplier<Cost> limit;
+  private final Supplier<NetworkSize> limit;
   private final CuttableChannels channels;
   private final LinearDiscriminant head;
   private final ErrorWeights errors;
@@ -41,7 +41,7 @@ public final class ChannelSurgeon implements Solver {
    * @param limit only {@link #solve} asks for it. If it is too low, all that can be cut is cut
    * @throws IllegalArgumentException if the network has no head that can be solved
    */
-  public ChannelSurgeon(LayerStack stack, Supplier<Cost> limit) {
+  public ChannelSurgeon(LayerStack stack, Supplier<NetworkSize> limit) {
     this.stack = stack;
     this.limit = limit;
     this.channels = new CuttableChannels(stack);
@@ -114,9 +114,9 @@ public final class ChannelSurgeon implements Solver {
     return parameters;
   }
 
-  private void cut(List<CutLayer> layers, BitSet active, Cost most) {
+  private void cut(List<CutLayer> layers, BitSet active, NetworkSize most) {
     while (channels.cost(active).exceeds(most)) {
-      Cost now = channels.cost(active);
+      NetworkSize now = channels.cost(active);
       Optional<CutLayer.Offer> best =
           layers.stream()
               .flatMap(layer -> layer.offers(channels, active).stream())
@@ -132,10 +132,10 @@ public final class ChannelSurgeon implements Solver {
   }
 
   /** The sum of the shares that an offer saves of each limit that is still exceeded. */
-  private double saving(CutLayer.Offer offer, BitSet active, Cost now, Cost most) {
+  private double saving(CutLayer.Offer offer, BitSet active, NetworkSize now, NetworkSize most) {
     BitSet left = (BitSet) active.clone();
     offer.units().forEach(left::clear);
-    Cost after = channels.cost(left);
+    NetworkSize after = channels.cost(left);
     return share(now.parameters(), after.parameters(), most.parameters())
         + share(now.multiplications(), after.multiplications(), most.multiplications());
   }

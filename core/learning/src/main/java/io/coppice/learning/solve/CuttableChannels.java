@@ -1,5 +1,6 @@
 package io.coppice.learning.solve;
 
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.pruning.Units;
@@ -16,17 +17,6 @@ import java.util.stream.Collectors;
  */
 public final class CuttableChannels {
 
-  /** The size of a network, and its multiplications per answer. */
-  public record Cost(long parameters, long multiplications) {
-
-    public static Cost of(LayerStack network) {
-      return new Cost(network.layout().size(), network.multiplications());
-    }
-
-    public boolean exceeds(Cost limit) {
-      return parameters > limit.parameters || multiplications > limit.multiplications;
-    }
-  }
 
   /** The sums of a layer grow with the square of its channels: 4 MB for so many. */
   public static final int WIDEST = 1024;
@@ -94,12 +84,12 @@ public final class CuttableChannels {
         .toList();
   }
 
-  Cost cost(BitSet active) {
-    return Cost.of(units.compact(active, stack));
+  NetworkSize cost(BitSet active) {
+    return NetworkSize.of(units.compact(active, stack));
   }
 
   /** The limit without a budget: the cost if each wide convolution lost a quarter of its inputs. */
-  public Cost defaultLimit() {
+  public NetworkSize defaultLimit() {
     BitSet active = all();
     readers.stream()
         .filter(layer -> !isHead(layer) && layer.read().length >= WIDE)
@@ -109,7 +99,7 @@ public final class CuttableChannels {
 
   /** Whether the {@link #defaultLimit} needs a cut. */
   public boolean hasWideLayers() {
-    return Cost.of(stack).exceeds(defaultLimit());
+    return NetworkSize.of(stack).exceeds(defaultLimit());
   }
 
   /** The smallest network that a cut can leave. */

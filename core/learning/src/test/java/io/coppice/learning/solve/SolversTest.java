@@ -15,8 +15,8 @@ import io.coppice.engine.nn.KaimingNormal;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.engine.nn.Shape;
-import io.coppice.learning.solve.CuttableChannels.Cost;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.pruning.CompactStack;
 import io.coppice.pruning.UnitMasks;
@@ -42,7 +42,7 @@ class SolversTest {
   private final LinearDiscriminant head = new LinearDiscriminant(NETWORK.stack());
   private final ChannelSurgeon surgeon = surgeon(CHANNELS.defaultLimit());
 
-  private static ChannelSurgeon surgeon(Cost limit) {
+  private static ChannelSurgeon surgeon(NetworkSize limit) {
     return new ChannelSurgeon(NETWORK.stack(), () -> limit);
   }
 
@@ -62,8 +62,8 @@ class SolversTest {
     return masks.mask(masks.active(Mask.ofNonZero(NETWORK.layout(), model)));
   }
 
-  private static Cost cost(float[] model) {
-    return Cost.of(CompactStack.of(NETWORK.stack(), mask(model)).stack());
+  private static NetworkSize cost(float[] model) {
+    return NetworkSize.of(CompactStack.of(NETWORK.stack(), mask(model)).stack());
   }
 
   @Test
@@ -142,7 +142,7 @@ class SolversTest {
 
     assertThat(CHANNELS.defaultLimit())
         .isEqualTo(
-            new Cost(
+            new NetworkSize(
                 first + mix + spread + features + last + 3 * 48 + 160 + 4,
                 100 * (first + mix) + 25 * (spread + features) + last));
   }
@@ -150,7 +150,8 @@ class SolversTest {
   @Test
   void repairKeepsTheAnswersThatPlainCuttingLoses() {
     float[] repaired =
-        surgeon(new Cost(3000, 100_000)).solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
+        surgeon(new NetworkSize(3000, 100_000))
+            .solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
     Mask mask = mask(repaired);
 
     assertThat(accuracy(repaired, mask)).isGreaterThan(0.95);
@@ -162,20 +163,20 @@ class SolversTest {
   @Test
   void cutMeetsEveryLimitThatCanBeMet() {
     double[] sums = surgeon.sums(TRAIN, RANDOM, FULL);
-    Cost whole = Cost.of(NETWORK.stack());
-    Cost least = Cost.of(CHANNELS.smallest());
+    NetworkSize whole = NetworkSize.of(NETWORK.stack());
+    NetworkSize least = NetworkSize.of(CHANNELS.smallest());
     Random random = new Random(1);
     for (int trial = 0; trial < 10; trial++) {
-      Cost limit =
-          new Cost(
+      NetworkSize limit =
+          new NetworkSize(
               random.nextLong(least.parameters(), whole.parameters()),
               random.nextLong(least.multiplications(), whole.multiplications()));
 
-      Cost left = cost(surgeon(limit).solve(sums, RANDOM, FULL));
+      NetworkSize left = cost(surgeon(limit).solve(sums, RANDOM, FULL));
 
       assertThat(left.exceeds(limit)).as("%s within %s", left, limit).isFalse();
     }
-    assertThat(cost(surgeon(new Cost(0, 0)).solve(sums, RANDOM, FULL))).isEqualTo(least);
+    assertThat(cost(surgeon(new NetworkSize(0, 0)).solve(sums, RANDOM, FULL))).isEqualTo(least);
   }
 
   /** These channels are large and cannot be estimated, but the next layer nearly ignores them. */
@@ -190,7 +191,9 @@ class SolversTest {
     for (int i = 0; i < features.size(); i++) {
       model[features.offset() + i] *= i % 64 < 8 ? 1e-6f : 1;
     }
-    Cost limit = new Cost(Long.MAX_VALUE, Cost.of(NETWORK.stack()).multiplications() - 120_000);
+    NetworkSize limit =
+        new NetworkSize(
+            Long.MAX_VALUE, NetworkSize.of(NETWORK.stack()).multiplications() - 120_000);
 
     float[] cut = surgeon(limit).solve(surgeon.sums(TRAIN, model, FULL), model, FULL);
 
@@ -201,7 +204,8 @@ class SolversTest {
   void noveltyDetectorIgnoresCutFeatures() {
     Dataset known = where(label -> label < 2);
     float[] cut =
-        surgeon(new Cost(6000, 300_000)).solve(surgeon.sums(known, RANDOM, FULL), RANDOM, FULL);
+        surgeon(new NetworkSize(6000, 300_000))
+            .solve(surgeon.sums(known, RANDOM, FULL), RANDOM, FULL);
     Mask mask = mask(cut);
     double[] sums = head.sums(known, cut, mask);
     float[] model = mask.appliedTo(head.solve(sums, cut, mask));
@@ -229,7 +233,7 @@ class SolversTest {
     float[] once = surgeon.solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
     double[] sums = surgeon.sums(TRAIN, once, mask(once));
 
-    Mask smaller = mask(surgeon(new Cost(3000, 100_000)).solve(sums, once, mask(once)));
+    Mask smaller = mask(surgeon(new NetworkSize(3000, 100_000)).solve(sums, once, mask(once)));
 
     assertThat(mask(surgeon.solve(sums, once, mask(once)))).isEqualTo(mask(once));
     assertThat(smaller.kept()).isLessThan(mask(once).kept());

@@ -1,5 +1,7 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.DeviceBudget;
+import io.coppice.engine.nn.NetworkSize;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.engine.model.Mask;
@@ -228,9 +230,13 @@ public final class UnitPruning implements MaskPolicy {
      * @param remaining decisions, including this one. Each shrinks the network by the same factor
      */
     private PruningDecision toBudget(BitSet active, double[] importance, int remaining) {
-      NetworkLimits limits =
-          NetworkLimits.of(run.definition()).stepFrom(compact(active), remaining);
-      ToDoubleFunction<BitSet> excess = left -> limits.excess(compact(left));
+      NetworkSize now = NetworkSize.of(compact(active));
+      NetworkSize budget = DeviceBudget.ofNetwork(run.definition());
+      NetworkSize limit =
+          new NetworkSize(
+              nextLimit(now.parameters(), budget.parameters(), remaining),
+              nextLimit(now.multiplications(), budget.multiplications(), remaining));
+      ToDoubleFunction<BitSet> excess = left -> excess(NetworkSize.of(compact(left)), limit);
       BitSet gentle =
           UnitDecision.decide(units, active, importance, excess, steps, MAX_DECREASE, 0, 0)
               .active();
@@ -245,6 +251,23 @@ public final class UnitPruning implements MaskPolicy {
               (double) left.layout().size(),
               "macs",
               (double) left.multiplications()));
+    }
+
+    /** The limit after the first of so many equal steps from a size down to the budget. */
+    private static long nextLimit(long size, long budget, int steps) {
+      return size <= budget
+          ? budget
+          : (long) (budget * StrictMath.pow((double) size / budget, 1 - 1.0 / steps));
+    }
+
+    /** The sum of the shares by which a network exceeds each limit; 0 if it fits. */
+    private static double excess(NetworkSize size, NetworkSize limit) {
+      return excess(size.parameters(), limit.parameters())
+          + excess(size.multiplications(), limit.multiplications());
+    }
+
+    private static double excess(long size, long limit) {
+      return (double) Math.max(0, size - limit) / Math.max(1, limit);
     }
 
     private LayerStack compact(BitSet active) {

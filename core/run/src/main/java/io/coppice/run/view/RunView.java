@@ -20,7 +20,6 @@ import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
-import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.GaussianAccountant;
@@ -825,8 +824,8 @@ public final class RunView implements AutoCloseable {
       return false;
     }
     Mask mask = LogTensors.fromLog(run.layout(), newestCut.getLayers());
-    return !NetworkLimits.of(run.definition())
-        .hold(CompactModel.network(run.architecture(), mask).stack());
+    return !DeviceBudget.ofNetwork(run.definition())
+        .holds(CompactModel.network(run.architecture(), mask).stack());
   }
 
   /** Such a run cuts until the model fits, so no model with more weights than the last one does. */

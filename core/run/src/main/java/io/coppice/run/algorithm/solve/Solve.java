@@ -6,10 +6,10 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.learning.solve.CuttableChannels;
-import io.coppice.learning.solve.CuttableChannels.Cost;
 import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.solve.Solver;
@@ -30,7 +30,6 @@ import io.coppice.run.UpdateShape;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
-import io.coppice.run.policy.NetworkLimits;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
@@ -112,10 +111,10 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   /** What the cut may leave. */
-  private static Cost limit(RunDefinition run) {
-    NetworkLimits limits = NetworkLimits.of(run.definition());
+  private static NetworkSize limit(RunDefinition run) {
+
     return DeviceBudget.of(run.definition()).isSet()
-        ? new Cost(limits.parameters(), limits.macs())
+        ? DeviceBudget.ofNetwork(run.definition())
         : channels(run).defaultLimit();
   }
 
@@ -284,7 +283,7 @@ public final class Solve extends NetworkAlgorithm {
     }
     if (model.maskVersion() > 0
         && model.mask().density() == 1
-        && Cost.of(run.architecture().stack()).exceeds(limit(run))) {
+        && NetworkSize.of(run.architecture().stack()).exceeds(limit(run))) {
       remarks.add(
           Diagnostic.warning(
               "nothing-pruned", "The run has cut nothing: the sums of round 0 were impossible."));
