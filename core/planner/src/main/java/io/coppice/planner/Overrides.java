@@ -17,6 +17,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.run.Algorithm;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.Setting;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
@@ -250,6 +251,13 @@ public final class Overrides {
   /** The run id that the user gave. */
   public Optional<String> runId() {
     return runId.map(source -> RunFile.text(source.json()));
+  }
+
+  /** The budget that the user has stated; it has no limit if there is none. */
+  public DeviceBudget budget() {
+    return new DeviceBudget(
+        get(Settings.MAX_SIZE).orElse(DeviceBudget.UNLIMITED),
+        get(Settings.MAX_MACS).orElse(DeviceBudget.UNLIMITED));
   }
 
   /** Whether the user asks for a private run. */

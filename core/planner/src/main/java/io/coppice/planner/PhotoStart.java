@@ -1,7 +1,5 @@
 package io.coppice.planner;
 
-import static io.coppice.run.settings.Settings.MAX_MACS;
-import static io.coppice.run.settings.Settings.MAX_SIZE;
 import static io.coppice.run.settings.Settings.POLICY;
 
 import io.coppice.engine.nn.LayerStack;
@@ -31,10 +29,7 @@ record PhotoStart(MobileNet network, Shape input) {
   private static final int OTHER_BYTES = 12_000;
 
   static PhotoStart of(Overrides given) {
-    DeviceBudget budget =
-        new DeviceBudget(
-            given.get(MAX_SIZE).orElse(DeviceBudget.UNLIMITED),
-            given.get(MAX_MACS).orElse(DeviceBudget.UNLIMITED));
+    DeviceBudget budget = given.budget();
     if (budget.isSet() && given.get(POLICY).equals(Optional.of(RunDefinition.NO_PRUNING))) {
       return dense(budget, DataDefaults.input(given));
     }

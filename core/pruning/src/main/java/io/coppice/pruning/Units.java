@@ -98,6 +98,13 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
     return rows.get(layer);
   }
 
+  /** Returns a new set with every unit. */
+  public BitSet all() {
+    BitSet all = new BitSet();
+    all.set(0, count);
+    return all;
+  }
+
   /** The network that an export has if only these units are active. */
   public LayerStack compact(BitSet active, LayerStack full) {
     return only(filled(active), full);

@@ -158,10 +158,6 @@ public final class Comparison {
     return MaskPolicy.named(policy).needsDensity() && !options.given.has(Settings.DENSITY);
   }
 
-  private static boolean hasBudget(Overrides given) {
-    return given.get(Settings.MAX_SIZE).isPresent() || given.get(Settings.MAX_MACS).isPresent();
-  }
-
   private void checkOptions() {
     List<String> policies = options.policies;
     if (policies.isEmpty() || new HashSet<>(policies).size() < policies.size()) {
@@ -177,8 +173,10 @@ public final class Comparison {
             "--policies: %s takes over the density of a finished run: add %s.", policy, SOURCE);
       }
     }
-    if (hasBudget(options.given)
-        && policies.stream().map(options.given::withPolicy).noneMatch(Comparison::hasBudget)) {
+    if (options.given.budget().isSet()
+        && policies.stream()
+            .map(options.given::withPolicy)
+            .noneMatch(one -> one.budget().isSet())) {
       throw UserError.badInput(
           "--policies: none of them cuts to a budget; add units, or leave the budget out.");
     }

@@ -1,8 +1,8 @@
 package io.coppice.learning.solve;
 
-import io.coppice.engine.nn.NetworkSize;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.Units;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -16,7 +16,6 @@ import java.util.stream.Collectors;
  * layer may read them: a pointwise convolution, or the head.
  */
 public final class CuttableChannels {
-
 
   /** The sums of a layer grow with the square of its channels: 4 MB for so many. */
   public static final int WIDEST = 1024;
@@ -90,7 +89,7 @@ public final class CuttableChannels {
 
   /** The limit without a budget: the cost if each wide convolution lost a quarter of its inputs. */
   public NetworkSize defaultLimit() {
-    BitSet active = all();
+    BitSet active = units.all();
     readers.stream()
         .filter(layer -> !isHead(layer) && layer.read().length >= WIDE)
         .forEach(layer -> keep(layer, group -> group.length * 3 / 4 / BLOCK * BLOCK, active));
@@ -104,15 +103,9 @@ public final class CuttableChannels {
 
   /** The smallest network that a cut can leave. */
   public LayerStack smallest() {
-    BitSet active = all();
+    BitSet active = units.all();
     readers.forEach(layer -> keep(layer, _ -> BLOCK, active));
     return units.compact(active, stack);
-  }
-
-  private BitSet all() {
-    BitSet all = new BitSet();
-    all.set(0, units.count());
-    return all;
   }
 
   private void keep(Units.Layer reader, ToIntFunction<int[]> count, BitSet active) {

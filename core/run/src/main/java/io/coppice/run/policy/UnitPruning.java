@@ -1,17 +1,17 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.DeviceBudget;
-import io.coppice.engine.nn.NetworkSize;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.DecisionRounds;
 import io.coppice.pruning.UnitDecision;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
@@ -118,7 +118,7 @@ public final class UnitPruning implements MaskPolicy {
     Units units = Units.of(network.stack());
     double[] costs = costs(network.stack(), units);
     return UnitDecision.cost(units, least(units), costs)
-        / UnitDecision.cost(units, all(units), costs);
+        / UnitDecision.cost(units, units.all(), costs);
   }
 
   /** What remains of a network if all units are cut that may be. */
@@ -129,7 +129,8 @@ public final class UnitPruning implements MaskPolicy {
 
   private static BitSet least(Units units) {
     double[] equal = new double[units.count()];
-    return UnitDecision.decide(units, all(units), equal, BitSet::cardinality, steps(units), 1, 0, 0)
+    return UnitDecision.decide(
+            units, units.all(), equal, BitSet::cardinality, steps(units), 1, 0, 0)
         .active();
   }
 
@@ -137,12 +138,6 @@ public final class UnitPruning implements MaskPolicy {
   public static boolean isCut(Architecture network, Mask mask) {
     UnitMasks masks = new UnitMasks(Units.of(network.stack()), network.layout());
     return mask.density() < 1 && masks.mask(masks.active(mask)).equals(mask);
-  }
-
-  private static BitSet all(Units units) {
-    BitSet all = new BitSet();
-    all.set(0, units.count());
-    return all;
   }
 
   private static int[] steps(Units units) {
@@ -172,7 +167,7 @@ public final class UnitPruning implements MaskPolicy {
       this.masks = new UnitMasks(units, run.layout());
       this.costs = costs(stack, units);
       this.steps = steps(units);
-      this.fullCost = UnitDecision.cost(units, all(units), costs);
+      this.fullCost = UnitDecision.cost(units, units.all(), costs);
     }
 
     /** The cost of one weight of a prunable layer. */
