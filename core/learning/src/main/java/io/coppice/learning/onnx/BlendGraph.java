@@ -7,7 +7,6 @@ import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
-import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.learning.training.Blend;
@@ -31,7 +30,7 @@ import java.util.stream.LongStream;
  * The trees use standard operators only: each level gathers its nodes' inputs and thresholds, and
  * compares them. TreeEnsembleRegressor would need twice the bytes, and not every runtime has it.
  */
-public final class BlendGraph {
+public final class BlendGraph extends GraphPart {
 
   private static final String PREFIX = "blend/";
 
@@ -46,14 +45,13 @@ public final class BlendGraph {
   private static final String LEAVES = PREFIX + "trees/leaves";
   private static final String NETWORK = PREFIX + "network/";
 
-  private final GraphProto.Builder graph;
   private final Architecture network;
   private final String rows;
 
   private BlendGraph(GraphProto.Builder graph, Architecture common) {
-    this.graph = graph;
+    super(graph, PREFIX);
     this.network = Blend.architecture(common);
-    this.rows = along(1, "Flatten", graph.getInput(0).getName());
+    this.rows = alongRows("Flatten", graph.getInput(0).getName());
   }
 
   /** Adds a blend to the graph of its common network, before a {@link PreparationGraph}. */
@@ -63,7 +61,7 @@ public final class BlendGraph {
 
   private void add(Blend blend) {
     List<String> outputs = graph.getOutputList().stream().map(out -> out.getName()).toList();
-    outputs.forEach(name -> CalibrationGraph.rename(graph, name, COMMON + name));
+    outputs.forEach(name -> rename(graph, name, COMMON + name));
     Blend.Weights weights = blend.weights();
     float[] factors = {
       (float) weights.trees(),
@@ -85,7 +83,7 @@ public final class BlendGraph {
     }
     last().setOutput(0, outputs.getFirst());
     if (outputs.size() > 1) {
-      along(1, "ArgMax", outputs.getFirst());
+      alongRows("ArgMax", outputs.getFirst());
       last().setOutput(0, outputs.getLast());
     }
   }
@@ -116,7 +114,8 @@ public final class BlendGraph {
       String entries = node("Add", starts, nodes);
       // All rows start at the same roots. Below them, each row has its own nodes.
       String cells =
-          along(1, level == 0 ? "Gather" : "GatherElements", rows, node("Gather", INPUTS, entries));
+          alongRows(
+              level == 0 ? "Gather" : "GatherElements", rows, node("Gather", INPUTS, entries));
       String second = node("Cast", node("Greater", cells, node("Gather", THRESHOLDS, entries)));
       last().addAttribute(Protos.integer("to", DataType.INT64_VALUE));
       nodes = node("Add", node("Add", nodes, nodes), second);
@@ -147,20 +146,6 @@ public final class BlendGraph {
     return value;
   }
 
-  private String node(String type, String... inputs) {
-    return Protos.node(graph, type, PREFIX + type + graph.getNodeCount(), inputs).getOutput(0);
-  }
-
-  private String along(int axis, String type, String... inputs) {
-    String output = node(type, inputs);
-    last().addAttribute(Protos.integer("axis", axis));
-    return output;
-  }
-
-  private NodeProto.Builder last() {
-    return graph.getNodeBuilderList().getLast();
-  }
-
   private String whole(long... numbers) {
     String name = PREFIX + graph.getInitializerCount();
     graph.addInitializer(Protos.vector(name, Arrays.stream(numbers).boxed().toList()));
@@ -178,16 +163,8 @@ public final class BlendGraph {
       return model;
     }
     GraphProto graph = model.getGraph();
-    GraphProto.Builder common = graph.toBuilder().clearNode().clearInitializer();
-    graph.getNodeList().stream()
-        .filter(node -> !node.getName().startsWith(PREFIX))
-        .forEach(common::addNode);
-    graph.getInitializerList().stream()
-        .filter(tensor -> !tensor.getName().startsWith(PREFIX))
-        .forEach(common::addInitializer);
-    graph
-        .getOutputList()
-        .forEach(out -> CalibrationGraph.rename(common, COMMON + out.getName(), out.getName()));
+    GraphProto.Builder common = without(graph, PREFIX);
+    graph.getOutputList().forEach(out -> rename(common, COMMON + out.getName(), out.getName()));
     return model.toBuilder().setGraph(common).build();
   }
 

@@ -5,7 +5,6 @@ import static io.coppice.common.Numbers.floats;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
-import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import java.util.List;
 import java.util.Optional;
@@ -15,15 +14,13 @@ import java.util.Optional;
  * that probabilities are true, and adds a second one with the most probable class. An import
  * removes it again, so training continues from the weights as they were.
  */
-public final class CalibrationGraph {
+public final class CalibrationGraph extends GraphPart {
 
   private static final String PREFIX = "calibrate/";
   private static final String WEIGHTED = PREFIX + "weighted";
 
-  private final GraphProto.Builder graph;
-
   private CalibrationGraph(GraphProto.Builder graph) {
-    this.graph = graph;
+    super(graph, PREFIX);
   }
 
   /**
@@ -70,19 +67,10 @@ public final class CalibrationGraph {
       node("Cast", node("Greater", moved, constant(List.of(0.0))));
       last().addAttribute(Protos.integer("to", DataType.INT64_VALUE));
     } else {
-      node("ArgMax", moved);
-      last().addAttribute(Protos.integer("axis", 1));
+      alongRows("ArgMax", moved);
     }
     last().setOutput(0, "predicted_class");
     graph.addOutput(Protos.batch(last().getOutput(0), DataType.INT64_VALUE, List.of(1)));
-  }
-
-  private String node(String type, String... inputs) {
-    return Protos.node(graph, type, PREFIX + type + graph.getNodeCount(), inputs).getOutput(0);
-  }
-
-  private NodeProto.Builder last() {
-    return graph.getNodeBuilderList().getLast();
   }
 
   private String constant(List<Double> numbers) {
@@ -90,12 +78,6 @@ public final class CalibrationGraph {
     float[] values = floats(numbers.size(), numbers::get);
     graph.addInitializer(Protos.tensor(name, List.of(values.length), values));
     return name;
-  }
-
-  static void rename(GraphProto.Builder graph, String output, String to) {
-    graph.getNodeBuilderList().stream()
-        .filter(node -> node.getOutputList().indexOf(output) == 0)
-        .forEach(node -> node.setOutput(0, to));
   }
 
   /** Models from elsewhere stay as they are. */

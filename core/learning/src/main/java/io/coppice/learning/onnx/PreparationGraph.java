@@ -253,14 +253,7 @@ public final class PreparationGraph {
         || graph.getValueInfoCount() != 1) {
       return model;
     }
-    GraphProto.Builder network =
-        graph.toBuilder().clearNode().clearInitializer().clearInput().clearValueInfo();
-    graph.getNodeList().stream()
-        .filter(node -> !node.getName().startsWith(PREFIX))
-        .forEach(network::addNode);
-    graph.getInitializerList().stream()
-        .filter(tensor -> !tensor.getName().startsWith(PREFIX))
-        .forEach(network::addInitializer);
+    GraphProto.Builder network = GraphPart.without(graph, PREFIX).clearInput().clearValueInfo();
     return model.toBuilder().setGraph(network.addInput(graph.getValueInfo(0))).build();
   }
 }
