@@ -10,7 +10,6 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.header.Header;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
  * Finds out from the output topic which records have an answer. The offsets of a consumer group are
@@ -30,20 +29,7 @@ final class AnswerHistory implements AutoCloseable {
   private final KafkaConsumer<byte[], byte[]> reader;
 
   AnswerHistory(OwnTopic output) {
-    Map<String, Object> settings = output.settings(Map.of());
-    settings.keySet().removeIf(key -> key.startsWith("group."));
-    settings.putAll(
-        Map.of(
-            "enable.auto.commit",
-            false,
-            "isolation.level",
-            "read_committed",
-            "auto.offset.reset",
-            "earliest",
-            "allow.auto.create.topics",
-            false));
-    reader =
-        new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    reader = output.newReader(Map.of("auto.offset.reset", "earliest"));
   }
 
   /** The offset after the last answered record of an input partition; 0 if none is found. */

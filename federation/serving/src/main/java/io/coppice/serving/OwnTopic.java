@@ -139,9 +139,14 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
     return ask(admin -> admin.listOffsets(latest).all().get());
   }
 
-  /** A consumer of committed records. It has no group, even if the properties name one. */
-  KafkaConsumer<byte[], byte[]> newReader() {
+  /**
+   * A consumer of committed records. It has no group, even if the properties name one.
+   *
+   * @param overrides replace settings of {@link ClusterConfig#reader}
+   */
+  KafkaConsumer<byte[], byte[]> newReader(Map<String, ?> overrides) {
     Map<String, Object> settings = cluster().reader();
+    settings.putAll(overrides);
     settings.keySet().removeIf(key -> key.startsWith("group."));
     return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }

@@ -83,7 +83,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
             .mapToObj(number -> new TopicPartition(topic.name(), number))
             .toList();
     Map<TopicPartition, ListOffsetsResultInfo> written = topic.ends(partitions);
-    try (KafkaConsumer<byte[], byte[]> consumer = topic.newReader()) {
+    try (KafkaConsumer<byte[], byte[]> consumer = topic.newReader(Map.of())) {
       consumer.assign(partitions);
       consumer.seekToBeginning(partitions);
       Map<TopicPartition, Long> ends = consumer.endOffsets(partitions, MAX_SILENCE);
