@@ -47,7 +47,8 @@ public final class Figures {
 
   /** A number of things, such as 1 mask or 1,501 updates. */
   public static String count(long number, String thing) {
-    return Numbers.count(number, thing);
+    String plural = thing.endsWith("x") || thing.endsWith("ss") ? "es" : "s";
+    return count(number) + " " + thing + (number == 1 ? "" : plural);
   }
 
   public static String decimals(double number, int decimals) {

@@ -17,12 +17,6 @@ public final class Numbers {
     return floats;
   }
 
-  /** A number of things, such as 1 box or 1,501 updates. */
-  public static String count(long number, String noun) {
-    String plural = noun.endsWith("x") || noun.endsWith("ss") ? "es" : "s";
-    return Preconditions.format("%,d %s%s", number, noun, number == 1 ? "" : plural);
-  }
-
   /** The middle value, or the mean of the two middle ones. */
   public static double median(double[] values) {
     double[] sorted = Arrays.stream(values).sorted().toArray();

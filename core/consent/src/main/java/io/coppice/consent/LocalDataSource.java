@@ -128,32 +128,36 @@ public final class LocalDataSource implements PartnerData {
     return interval;
   }
 
-  /** A hash of the names, sizes and times of all files. */
-  private long stamp() {
+  /** All that is at the path, except for the partner's own directory. The caller closes it. */
+  @SuppressWarnings("StreamResourceLeak")
+  private Stream<Path> files() throws IOException {
     Path own = home.directory().toAbsolutePath().normalize();
     Path all = path.toAbsolutePath().normalize();
-    try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
-      return OptionFiles.contents(all).hashCode()
+    return Files.walk(all, FileVisitOption.FOLLOW_LINKS)
+        .filter(file -> all.startsWith(own) || !file.startsWith(own));
+  }
+
+  /** A hash of the names, sizes and times of all files. */
+  private long stamp() {
+    int options = OptionFiles.contents(path.toAbsolutePath().normalize()).hashCode();
+    try (Stream<Path> files = files()) {
+      return options
           + files
-              .filter(file -> all.startsWith(own) || !file.startsWith(own))
               .map(Path::toFile)
               .filter(File::canRead)
               .mapToLong(
                   file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
               .sum();
     } catch (IOException | UncheckedIOException e) {
-      return OptionFiles.contents(all).hashCode(); // the reader says what is wrong
+      return options; // the reader says what is wrong
     }
   }
 
   /** An edit of the options makes no row younger. */
   private Instant lastWrite() {
-    Path own = home.directory().toAbsolutePath().normalize();
-    Path all = path.toAbsolutePath().normalize();
-    try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
+    try (Stream<Path> files = files()) {
       return Instant.ofEpochMilli(
           files
-              .filter(file -> all.startsWith(own) || !file.startsWith(own))
               .filter(file -> Files.isRegularFile(file) && !file.endsWith("data.yaml"))
               .mapToLong(file -> file.toFile().lastModified())
               .max()

@@ -2,7 +2,7 @@ package io.coppice.data.source;
 
 import static io.coppice.common.Preconditions.format;
 
-import io.coppice.common.Numbers;
+import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSource;
 import io.coppice.data.Dataset;
@@ -364,7 +364,7 @@ final class BoxFolders {
     String what =
         format(
             "%s %s in %s format",
-            Numbers.count(files.size(), "photo"),
+            Figures.count(files.size(), "photo"),
             isTraining ? "for training" : "for tests",
             formatName);
     if (crops.boxes() == 0) {

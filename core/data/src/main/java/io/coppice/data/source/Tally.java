@@ -1,6 +1,6 @@
 package io.coppice.data.source;
 
-import static io.coppice.common.Numbers.count;
+import static io.coppice.common.Figures.count;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;

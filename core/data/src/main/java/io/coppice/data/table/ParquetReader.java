@@ -11,6 +11,7 @@ import dev.hardwood.row.PqList;
 import dev.hardwood.row.PqStruct;
 import dev.hardwood.schema.SchemaNode;
 import dev.hardwood.schema.SchemaNode.PrimitiveNode;
+import io.coppice.common.Failures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
 import io.coppice.data.image.ImageFile;
@@ -181,7 +182,8 @@ final class ParquetReader {
     } catch (DataFormatException e) {
       throw e;
     } catch (IOException | RuntimeException e) {
-      Throwable cause = cause(e);
+      // The library reads ahead in threads of its own, so only the cause tells what went wrong.
+      Throwable cause = Failures.root(e);
       throw cause instanceof OutOfMemoryError memory
           ? DataFormatException.tooLarge(file.toString(), memory)
           : new DataFormatException(
@@ -189,11 +191,6 @@ final class ParquetReader {
               "%s is damaged, or a kind of Parquet that Coppice cannot read; write it again, with snappy, gzip or zstd.",
               file);
     }
-  }
-
-  /** The library reads ahead in threads of its own, and only the cause tells what went wrong. */
-  private static Throwable cause(Throwable failure) {
-    return failure.getCause() == null ? failure : cause(failure.getCause());
   }
 
   /** Whether a column has lists, groups or files. Only their values tell more. */

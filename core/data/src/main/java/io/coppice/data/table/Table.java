@@ -1,8 +1,8 @@
 package io.coppice.data.table;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.common.NearMiss;
-import io.coppice.common.Numbers;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataSpec;
@@ -568,7 +568,7 @@ public final class Table {
       if (column.limits() > 0 && column.isNumber()) {
         notes.addItem(
             "Values such as <2.0 are replaced by their limit: %s.",
-            column.name() + " (" + Numbers.count(column.limits(), "row") + ")");
+            column.name() + " (" + Figures.count(column.limits(), "row") + ")");
       }
     }
     IntStream.Builder starts = IntStream.builder();
@@ -630,7 +630,7 @@ public final class Table {
         notes.warnItem(
             "unlisted-classes",
             "The schema lacks these classes, so a run from it skips their rows: %s.",
-            name + " (" + Numbers.count(counts.get(name), "row") + ")");
+            name + " (" + Figures.count(counts.get(name), "row") + ")");
       }
     }
   }
@@ -655,7 +655,7 @@ public final class Table {
                     "outside-schema",
                     "Values outside the schema are clipped, or treated as 'other': %s.",
                     Diagnostic.ITEMS)
-                .withItems(List.of(column.name() + " (" + Numbers.count(changed, "row") + ")")));
+                .withItems(List.of(column.name() + " (" + Figures.count(changed, "row") + ")")));
       }
     }
   }

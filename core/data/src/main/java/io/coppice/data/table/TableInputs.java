@@ -2,7 +2,7 @@ package io.coppice.data.table;
 
 import static io.coppice.common.Numbers.floats;
 
-import io.coppice.common.Numbers;
+import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Bounds;
 import io.coppice.data.Feature;
@@ -111,7 +111,7 @@ record TableInputs(
         if (changed > 0) {
           notes.addItem(
               "For privacy, categories of too few people are replaced by 'other' or by the most frequent one: %s.",
-              category.name() + " (" + Numbers.count(changed, "cell") + ")");
+              category.name() + " (" + Figures.count(changed, "cell") + ")");
         }
       }
     }

@@ -1,6 +1,6 @@
 package io.coppice.data.table;
 
-import static io.coppice.common.Numbers.count;
+import static io.coppice.common.Figures.count;
 import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.format;
 
