@@ -92,7 +92,7 @@ final class ModelExportCommand extends Subcommand {
       model.privacy().lines().forEach(out::println);
       out.println(result);
       if (!isC && !fullSize) {
-        OnnxFile.adviceOnSize(written).ifPresent(out::println);
+        OnnxFile.adviceOnSize(written, card.budget().isSet()).ifPresent(out::println);
       }
       // The card's own warning is about the compact file.
       if (!isC

@@ -279,7 +279,7 @@ public record Demo(
       Footprint needed = Footprint.of(model);
       json.put("onnxBytes", needed.bytes()).put("multiplications", needed.macs());
       out.println(card.needs());
-      OnnxFile.adviceOnSize(CompactModel.of(model)).ifPresent(out::println);
+      OnnxFile.adviceOnSize(CompactModel.of(model), card.budget().isSet()).ifPresent(out::println);
     } catch (IllegalArgumentException e) {
       out.println(
           Diagnostic.warning(

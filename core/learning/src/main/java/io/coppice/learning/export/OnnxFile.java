@@ -90,14 +90,19 @@ public final class OnnxFile {
     return proto(model, coppiceVersion, false).getSerializedSize();
   }
 
-  /** The way to a smaller file, in sentences; empty unless the model's file has many zeros. */
-  public static Optional<String> adviceOnSize(TrainedModel model) {
+  /**
+   * Why the file is large, in sentences; empty unless it has many zeros.
+   *
+   * @param hasBudget whether the model's run had one, so that its user knows that way already
+   */
+  public static Optional<String> adviceOnSize(TrainedModel model, boolean hasBudget) {
     return Optional.of(Math.round(100 * (1 - model.mask().density())))
         .filter(percent -> percent >= MANY_ZEROS_PERCENT)
         .map(
             percent ->
                 percent
-                    + " % of its weights are pruned, but ONNX stores and multiplies them as zeros, so the file hardly shrinks. For a small file, train with --max-size.");
+                    + " % of its weights are pruned, but ONNX stores and multiplies them as zeros, so the file hardly shrinks."
+                    + (hasBudget ? "" : " For a small file, train with --max-size."));
   }
 
   private static ModelProto proto(TrainedModel model, String coppiceVersion, boolean isBare) {

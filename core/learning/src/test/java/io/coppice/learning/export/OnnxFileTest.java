@@ -21,6 +21,7 @@ import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterTensor;
+import io.coppice.engine.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Initialisation;
 import io.coppice.engine.nn.KaimingUniform;
@@ -63,6 +64,16 @@ class OnnxFileTest {
     Path file = temporary.resolve("model.onnx");
     OnnxFile.write(model, "1.2.3", file);
     return file;
+  }
+
+  @Test
+  void onlyARunWithoutABudgetIsAdvisedToSetOne() {
+    TrainedModel dense = TestModels.of(TestNetworks.of("mlp", 2, 9, 5, 3), 3);
+    Mask mask = RandomMask.of(dense.layout(), 0.2, 1);
+    TrainedModel sparse = dense.with(dense.architecture(), mask, dense.parameters());
+
+    assertThat(OnnxFile.adviceOnSize(sparse, false).orElseThrow()).contains("--max-size");
+    assertThat(OnnxFile.adviceOnSize(sparse, true).orElseThrow()).endsWith("hardly shrinks.");
   }
 
   /** The sizes are not square. They leave over rows and columns when a network halves them. */
