@@ -10,6 +10,7 @@ import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
+import io.coppice.testing.Await;
 import io.coppice.testing.JavaProcess;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -195,6 +196,29 @@ class RunCommandsTest {
     JsonNode list = json(run("list", "--json"));
     assertThat(list.findValuesAsText("run")).contains("plain", "sparse", "pruned");
     assertThat(list.findValuesAsText("state")).containsOnly("finished");
+  }
+
+  @Test
+  void aWatchedStartEndsWithTheSizeOfTheModel() throws Exception {
+    Path settings =
+        file(
+            "sized.yaml",
+            """
+            {rounds: 2, model: {network: logistic}, agents: {expected: 1},
+             training: {batch: 4}, max-size: 50kB}
+            """);
+    CompletableFuture<CommandRun> start =
+        CompletableFuture.supplyAsync(
+            () -> run("start", "--no-privacy", "--file=" + settings, "--run=sized", "--watch"));
+    Await.until(
+        "the run is defined",
+        () -> cluster.kafka().find(Optional.of("sized")).isPresent(),
+        () -> String.valueOf(start.getNow(null)));
+    RunDefinition sized = cluster.kafka().find(Optional.of("sized")).orElseThrow();
+    cluster.startAgent(sized, "e-0");
+
+    assertThat(start.get().out()).contains("as ONNX", "of RAM", "That fits --max-size 50kB.");
+    cluster.finish(sized);
   }
 
   @Test

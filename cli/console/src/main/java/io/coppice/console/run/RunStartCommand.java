@@ -109,7 +109,7 @@ final class RunStartCommand extends Subcommand {
       } else if (watch) {
         out.printWarnings(); // the run may take hours
         out.println();
-        RunWatchCommand.watch(log, run, stop, cluster.given(), out);
+        RunWatchCommand.watch(log, run, stop, cluster.given(), /* showsSize= */ true, out);
       } else {
         out.printf(
             "%nTo watch it:%n  %s run watch %s%s%n", Shell.coppice(), run.id(), cluster.given());

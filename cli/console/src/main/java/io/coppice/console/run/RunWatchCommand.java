@@ -1,14 +1,18 @@
 package io.coppice.console.run;
 
 import io.coppice.common.Shell;
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.terminal.RunDisplay;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import java.io.PrintWriter;
@@ -30,7 +34,7 @@ final class RunWatchCommand extends Subcommand {
     try (StopSignal stop = new StopSignal()) {
       EventLog log = stop.untilThere(err, cluster::open);
       RunDefinition found = stop.untilThere(err, () -> run.find(log));
-      watch(log, found, stop, cluster.given(), out);
+      watch(log, found, stop, cluster.given(), /* showsSize= */ false, out);
     }
   }
 
@@ -38,9 +42,16 @@ final class RunWatchCommand extends Subcommand {
    * Watches a run until it is finished or the user interrupts.
    *
    * @param options of the cluster, to print the command that watches again
+   * @param showsSize whether to end with what the model needs of a device. That reads the model,
+   *     which may take long
    */
   static void watch(
-      EventLog log, RunDefinition run, StopSignal stop, String options, PrintWriter out) {
+      EventLog log,
+      RunDefinition run,
+      StopSignal stop,
+      String options,
+      boolean showsSize,
+      PrintWriter out) {
     try (RunView view = new RunView(log, run)) {
       RunDisplay.watch(view, /* hasEvaluator= */ false, stop::isGiven, out);
       if (view.finished().isPresent()) {
@@ -51,6 +62,9 @@ final class RunWatchCommand extends Subcommand {
               .flatMap(RoundProgress::verdict)
               .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
           view.validatedResult().ifPresent(out::println);
+          if (showsSize && !stop.isGiven()) {
+            printSize(log, view, out);
+          }
           out.printf(
               "%nTo verify the run, and get its model:%n  %s result %s%s%n",
               Shell.coppice(), run.id(), options);
@@ -64,6 +78,19 @@ final class RunWatchCommand extends Subcommand {
             "%nRun %s continues. To watch it again:%n  %s run watch %s%s%n",
             run.id(), Shell.coppice(), run.id(), options);
       }
+    }
+  }
+
+  private static void printSize(EventLog log, RunView view, PrintWriter out) {
+    if (!view.run().hasLayers() || view.lastClosedRound() < 0) {
+      return;
+    }
+    out.flush();
+    try {
+      TrainedModel model = TrainedModels.of(log, view.run(), TrainedModels.best(log, view));
+      out.println(ModelCard.of(model, log, view).needs());
+    } catch (IllegalArgumentException | UserError _) {
+      // It has no compact form, or the run is archived. 'coppice result' says so.
     }
   }
 }
