@@ -33,6 +33,7 @@ public final class PlainDisplay implements RunDisplay {
   private int printedRound = -1;
   private int printedChanges = -1;
   private String printedStatus = "";
+  private String printedAdvice = "";
   private RunStopped printedStop;
 
   /**
@@ -117,11 +118,20 @@ public final class PlainDisplay implements RunDisplay {
       return;
     }
     RunStatus now = RunStatus.of(view);
-    String status = isHeldUp ? now + ". " + now.next() : now.toString();
+    showStatus(now.toString(), isHeldUp ? now.next() : "");
+  }
+
+  /** Advice comes with time, while the status stays. Then only the advice is printed. */
+  void showStatus(String status, String advice) {
     if (!status.equals(printedStatus)) {
-      printedStatus = status;
-      say("%s", status);
+      say("%s", advice.isEmpty() ? status : status + ". " + advice);
+    } else if (!advice.isEmpty() && !advice.equals(printedAdvice)) {
+      say("%s", advice);
+    } else {
+      return;
     }
+    printedStatus = status;
+    printedAdvice = advice;
   }
 
   private void print(RunView view, RoundProgress round) {
