@@ -2,6 +2,7 @@ package io.coppice.learning.solve;
 
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.Units;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -15,18 +16,6 @@ import java.util.stream.Collectors;
  * layer may read them: a pointwise convolution, or the head.
  */
 public final class CuttableChannels {
-
-  /** The size of a network, and its multiplications per answer. */
-  public record Cost(long parameters, long multiplications) {
-
-    public static Cost of(LayerStack network) {
-      return new Cost(network.layout().size(), network.multiplications());
-    }
-
-    public boolean exceeds(Cost limit) {
-      return parameters > limit.parameters || multiplications > limit.multiplications;
-    }
-  }
 
   /** The sums of a layer grow with the square of its channels: 4 MB for so many. */
   public static final int WIDEST = 1024;
@@ -94,13 +83,13 @@ public final class CuttableChannels {
         .toList();
   }
 
-  Cost cost(BitSet active) {
-    return Cost.of(units.compact(active, stack));
+  NetworkSize cost(BitSet active) {
+    return NetworkSize.of(units.compact(active, stack));
   }
 
   /** The limit without a budget: the cost if each wide convolution lost a quarter of its inputs. */
-  public Cost defaultLimit() {
-    BitSet active = all();
+  public NetworkSize defaultLimit() {
+    BitSet active = units.all();
     readers.stream()
         .filter(layer -> !isHead(layer) && layer.read().length >= WIDE)
         .forEach(layer -> keep(layer, group -> group.length * 3 / 4 / BLOCK * BLOCK, active));
@@ -109,20 +98,14 @@ public final class CuttableChannels {
 
   /** Whether the {@link #defaultLimit} needs a cut. */
   public boolean hasWideLayers() {
-    return Cost.of(stack).exceeds(defaultLimit());
+    return NetworkSize.of(stack).exceeds(defaultLimit());
   }
 
   /** The smallest network that a cut can leave. */
   public LayerStack smallest() {
-    BitSet active = all();
+    BitSet active = units.all();
     readers.forEach(layer -> keep(layer, _ -> BLOCK, active));
     return units.compact(active, stack);
-  }
-
-  private BitSet all() {
-    BitSet all = new BitSet();
-    all.set(0, units.count());
-    return all;
   }
 
   private void keep(Units.Layer reader, ToIntFunction<int[]> count, BitSet active) {

@@ -6,10 +6,12 @@ import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.DecisionRounds;
 import io.coppice.pruning.UnitDecision;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
@@ -116,7 +118,7 @@ public final class UnitPruning implements MaskPolicy {
     Units units = Units.of(network.stack());
     double[] costs = costs(network.stack(), units);
     return UnitDecision.cost(units, least(units), costs)
-        / UnitDecision.cost(units, all(units), costs);
+        / UnitDecision.cost(units, units.all(), costs);
   }
 
   /** What remains of a network if all units are cut that may be. */
@@ -127,7 +129,8 @@ public final class UnitPruning implements MaskPolicy {
 
   private static BitSet least(Units units) {
     double[] equal = new double[units.count()];
-    return UnitDecision.decide(units, all(units), equal, BitSet::cardinality, steps(units), 1, 0, 0)
+    return UnitDecision.decide(
+            units, units.all(), equal, BitSet::cardinality, steps(units), 1, 0, 0)
         .active();
   }
 
@@ -135,12 +138,6 @@ public final class UnitPruning implements MaskPolicy {
   public static boolean isCut(Architecture network, Mask mask) {
     UnitMasks masks = new UnitMasks(Units.of(network.stack()), network.layout());
     return mask.density() < 1 && masks.mask(masks.active(mask)).equals(mask);
-  }
-
-  private static BitSet all(Units units) {
-    BitSet all = new BitSet();
-    all.set(0, units.count());
-    return all;
   }
 
   private static int[] steps(Units units) {
@@ -170,7 +167,7 @@ public final class UnitPruning implements MaskPolicy {
       this.masks = new UnitMasks(units, run.layout());
       this.costs = costs(stack, units);
       this.steps = steps(units);
-      this.fullCost = UnitDecision.cost(units, all(units), costs);
+      this.fullCost = UnitDecision.cost(units, units.all(), costs);
     }
 
     /** The cost of one weight of a prunable layer. */
@@ -228,9 +225,13 @@ public final class UnitPruning implements MaskPolicy {
      * @param remaining decisions, including this one. Each shrinks the network by the same factor
      */
     private PruningDecision toBudget(BitSet active, double[] importance, int remaining) {
-      NetworkLimits limits =
-          NetworkLimits.of(run.definition()).stepFrom(compact(active), remaining);
-      ToDoubleFunction<BitSet> excess = left -> limits.excess(compact(left));
+      NetworkSize now = NetworkSize.of(compact(active));
+      NetworkSize budget = DeviceBudget.ofNetwork(run.definition());
+      NetworkSize limit =
+          new NetworkSize(
+              nextLimit(now.parameters(), budget.parameters(), remaining),
+              nextLimit(now.multiplications(), budget.multiplications(), remaining));
+      ToDoubleFunction<BitSet> excess = left -> excess(NetworkSize.of(compact(left)), limit);
       BitSet gentle =
           UnitDecision.decide(units, active, importance, excess, steps, MAX_DECREASE, 0, 0)
               .active();
@@ -245,6 +246,23 @@ public final class UnitPruning implements MaskPolicy {
               (double) left.layout().size(),
               "macs",
               (double) left.multiplications()));
+    }
+
+    /** The limit after the first of so many equal steps from a size down to the budget. */
+    private static long nextLimit(long size, long budget, int steps) {
+      return size <= budget
+          ? budget
+          : (long) (budget * StrictMath.pow((double) size / budget, 1 - 1.0 / steps));
+    }
+
+    /** The sum of the shares by which a network exceeds each limit; 0 if it fits. */
+    private static double excess(NetworkSize size, NetworkSize limit) {
+      return excess(size.parameters(), limit.parameters())
+          + excess(size.multiplications(), limit.multiplications());
+    }
+
+    private static double excess(long size, long limit) {
+      return (double) Math.max(0, size - limit) / Math.max(1, limit);
     }
 
     private LayerStack compact(BitSet active) {
