@@ -60,7 +60,8 @@ public interface RunDisplay extends AutoCloseable {
   private static RunDisplay open(RunView view, PrintWriter out) {
     if (!view.run().algorithm().trainsNetwork()
         || System.console() == null
-        || !System.console().isTerminal()) {
+        || !System.console().isTerminal()
+        || "dumb".equals(System.getenv("TERM"))) { // it cannot redraw a line
       return new PlainDisplay(out, Duration.ofSeconds(3));
     }
     try {
