@@ -15,7 +15,6 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -229,28 +228,21 @@ class JoiningTest {
   // Without signatures
 
   @Test
-  void onlyAgentsWithKeysSignIfSignaturesAreOptional() {
-    driver.start(optional(), "a", "b");
+  void everyAgentNeedsAKeyAndMustSign() {
+    driver.start(AggregatorDriver.run(RUN), "a", "b");
     driver.join(unsigned("c"));
+    assertThat(driver.refusals()).containsExactly(RejectReason.UNTRUSTED_KEY);
+    driver.join(driver.joined(RUN, "c"));
     driver.ledger();
-    driver.submit(driver.update(RUN, "c", 0, 20, values()));
-    assertThat(driver.rejections())
-        .as("without a key, the signature cannot be checked")
-        .containsExactly(RejectReason.BAD_SIGNATURE);
     driver.submit(new TestUpdate(RUN, "a", null, 0, 0, 20, values(), new float[0]));
-    assertThat(driver.rejections())
-        .as("agents with a key must sign")
-        .containsExactly(RejectReason.BAD_SIGNATURE);
-    TestUpdate unsigned = driver.update(RUN, "c", 0, 20, values());
-    unsigned.submission.setSignature(ByteBuffer.allocate(0));
-    driver.submit(unsigned);
-    driver.submit(0, "a", "b");
+    assertThat(driver.rejections()).containsExactly(RejectReason.BAD_SIGNATURE);
+    driver.submit(0, "a", "b", "c");
     assertThat(driver.events(RoundClosed.class).getFirst().getContributors()).hasSize(3);
   }
 
   @Test
   void rejectsInvalidKeysInEveryRun() {
-    driver.start(optional(), "a");
+    driver.start(AggregatorDriver.run(RUN), "a");
     for (ByteBuffer key :
         List.of(ByteBuffer.allocate(44), ByteBuffer.allocate(1), longer(key("b")))) {
       AgentJoined joined = driver.joined(RUN, "b");
@@ -266,12 +258,6 @@ class JoiningTest {
     TrainingRun run = AggregatorDriver.run(RUN);
     run.setTrustedKeys(
         new ArrayList<>(Stream.of(agents).map(a -> Definitions.trusted(a, key(a))).toList()));
-    return run;
-  }
-
-  private static TrainingRun optional() {
-    TrainingRun run = AggregatorDriver.run(RUN);
-    run.setSignatures(SignatureRule.OPTIONAL);
     return run;
   }
 

@@ -13,7 +13,6 @@ import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
-import java.util.Optional;
 
 /**
  * Turns an agent's updates into signed records.
@@ -71,7 +70,7 @@ record UpdateEncoder(RunDefinition run, String agentId, Basis basis, PrivateKey 
     UpdateShape shape =
         new UpdateShape(
             run.shards(), update.values().size(), update.upload().map(all -> all.length).orElse(0));
-    return UpdateRecords.of(run, shape, statement, encoder, Optional.of(key));
+    return UpdateRecords.of(run, shape, statement, encoder, key);
   }
 
   private static Values values(ClientUpdate update, ShardKind kind) {

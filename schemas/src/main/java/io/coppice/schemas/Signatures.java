@@ -169,14 +169,12 @@ public final class Signatures {
   }
 
   /**
-   * Whether a submission is signed with its agent's key, or unsigned if the agent has none.
+   * Whether a submission is signed with its agent's key.
    *
-   * @param key from {@link #encode}; empty if the agent does not sign
+   * @param key from {@link #encode}
    */
   public static boolean isSignedBy(UpdateSubmitted submission, ByteBuffer key) {
-    return key.hasRemaining()
-        ? isSigned(ContentDigest.of(submission), submission.getSignature(), key)
-        : !submission.getSignature().hasRemaining();
+    return isSigned(ContentDigest.of(submission), submission.getSignature(), key);
   }
 
   /** Whether a submission has this key's valid signature. False for an unsigned one. */
@@ -223,9 +221,7 @@ public final class Signatures {
    */
   public static boolean isStrictlySignedBy(UpdateSubmitted submission, ByteBuffer key) {
     return isSignedBy(submission, key)
-        && (!key.hasRemaining()
-            || verifyWithJdk(
-                ContentDigest.of(submission), submission.getSignature(), publicKey(key)));
+        && verifyWithJdk(ContentDigest.of(submission), submission.getSignature(), publicKey(key));
   }
 
   private static boolean verifyWithJdk(ByteBuffer digest, ByteBuffer signed, PublicKey key) {

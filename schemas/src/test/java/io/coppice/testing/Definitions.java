@@ -10,6 +10,7 @@ import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -27,6 +28,8 @@ public final class Definitions {
   static {
     TrustedRecords.register();
   }
+
+  private static final ByteBuffer ANY_KEY = Signatures.encode(Signatures.newKeyPair().getPublic());
 
   private Definitions() {}
 
@@ -64,6 +67,11 @@ public final class Definitions {
   /** An agent that a run trusts. */
   public static TrustedKey trusted(String agentId, ByteBuffer key) {
     return TrustedKey.newBuilder().setAgentId(agentId).setPublicKey(key).build();
+  }
+
+  /** The public key of an agent whose signatures the test does not need. */
+  public static ByteBuffer anyKey() {
+    return ANY_KEY.duplicate();
   }
 
   /** Local training with defaults for everything else. */

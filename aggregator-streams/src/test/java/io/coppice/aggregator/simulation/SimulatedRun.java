@@ -403,7 +403,7 @@ final class SimulatedRun {
             statement,
             (kind, shard, _, count) ->
                 isKeeper ? unblinding(id, kind, shard, count) : values(id, kind, shard, count),
-            Optional.of(key(id).getPrivate())));
+            key(id).getPrivate()));
   }
 
   private void complete(UpdateSubmitted statement, MaskPublished mask) {

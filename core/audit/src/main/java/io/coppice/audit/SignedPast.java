@@ -19,7 +19,6 @@ public final class SignedPast {
   private final Set<ByteBuffer> models = new HashSet<>();
 
   private Integer lastRound;
-  private long unsigned;
   private long otherModels;
   private String firstOther;
 
@@ -30,10 +29,6 @@ public final class SignedPast {
   /** Adds a counted update. */
   void addUpdate(UpdateSubmitted update) {
     Basis basis = update.getBasis();
-    if (!update.getSignature().hasRemaining()) {
-      unsigned++;
-      return;
-    }
     lastRound = update.getRound();
     boolean isCompared = update.getBlinding() != null; // with the model of each round
     if (!isCompared && !models.contains(basis.getFirstModel())) {
@@ -46,12 +41,6 @@ public final class SignedPast {
   @JsonProperty
   public Integer lastRound() {
     return lastRound;
-  }
-
-  /** Counted updates that do not sign what they were trained from. */
-  @JsonProperty
-  public long unsigned() {
-    return unsigned;
   }
 
   /** Counted updates of agents that say they began with another model than the log's. */

@@ -27,7 +27,6 @@ import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.PruningPolicy;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;
 import java.time.Instant;
@@ -104,7 +103,6 @@ record DefinitionBuilder(RunDraft draft) {
     TrainingRun run = new TrainingRun();
     run.setRunId("draft");
     run.setCreatedAt(Instant.EPOCH);
-    run.setSignatures(SignatureRule.REQUIRED);
     run.setArchitecture(new Architecture());
     run.setTraining(new LocalTraining());
     run.setParticipation(new Participation());

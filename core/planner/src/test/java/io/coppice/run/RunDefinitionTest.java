@@ -102,11 +102,11 @@ class RunDefinitionTest {
   @Test
   void policyMaySetTheSchedule() {
     TrainingRun.Builder definition = TestRecords.definition();
-    definition.getPruning().setDecisions(new DecisionSchedule(3, 2, 6, DecisionUpload.GRADIENT));
+    definition.getPruning().setDecisions(new DecisionSchedule(3, 2, 6, DecisionUpload.NOTHING));
     RunDefinition scheduled = RunDefinition.of(definition.build(), 0);
     assertThat(IntStream.range(-1, 10).filter(scheduled::newMaskAfter).boxed())
         .containsExactly(-1, 3, 5);
-    assertThat(scheduled.upload()).isEqualTo(DecisionUpload.GRADIENT);
+    assertThat(scheduled.upload()).isEqualTo(DecisionUpload.NOTHING);
     assertThat(scheduled.accumulatesImportance()).isFalse();
   }
 

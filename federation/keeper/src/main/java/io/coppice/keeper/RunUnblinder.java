@@ -347,7 +347,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
         run.shape(named.getRound(), follower.fold().mask(follower.fold().maskVersion())),
         statement,
         (kind, shard, from, count) -> unblinder.part(kind, shard, count),
-        Optional.of(identity.key().getPrivate()));
+        identity.key().getPrivate());
   }
 
   // The ledger

@@ -7,7 +7,6 @@ import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
 import io.coppice.run.log.EventLog;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
@@ -137,7 +136,6 @@ class PageServerTest {
   @Test
   void readsTheLogOnceForAllBrowsers() throws Exception {
     TrainingRun.Builder definition = Definitions.run("shared");
-    definition.setSignatures(SignatureRule.OPTIONAL);
     try (WrittenRun run = new WrittenRun(log, definition.build())) {
       run.write(() -> List.of("a", "b").forEach(run::join));
       int alone = consumers();
@@ -161,7 +159,6 @@ class PageServerTest {
   @Test
   void showsTheFirstFiguresWithoutAScript() throws Exception {
     TrainingRun.Builder definition = Definitions.run("first");
-    definition.setSignatures(SignatureRule.OPTIONAL);
     try (WrittenRun run = new WrittenRun(log, definition.build())) {
       run.write(() -> List.of("a", "b").forEach(run::join));
       run.playRound(0.915);

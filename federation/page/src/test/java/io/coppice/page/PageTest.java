@@ -32,7 +32,6 @@ import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RejectReason;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
@@ -88,7 +87,6 @@ class PageTest {
   /** A run with four agents that have joined. */
   private WrittenRun newRun(String id, int rounds) throws InterruptedException {
     TrainingRun.Builder definition = Definitions.run(id).setRounds(rounds);
-    definition.setSignatures(SignatureRule.OPTIONAL);
     definition.getParticipation().setExpectedAgents(AGENTS.size());
     WrittenRun run = new WrittenRun(log, definition.build());
     run.write(() -> AGENTS.forEach(run::join));
@@ -120,8 +118,7 @@ class PageTest {
                         new StatisticsQuery(asked))
                     .definition())
             .setRunId("study")
-            .setCreatedAt(Instant.now())
-            .setSignatures(SignatureRule.OPTIONAL);
+            .setCreatedAt(Instant.now());
     try (WrittenRun run = new WrittenRun(log, definition.build());
         BrowserContext context = context(ColorScheme.LIGHT)) {
       run.write(() -> AGENTS.forEach(run::join));

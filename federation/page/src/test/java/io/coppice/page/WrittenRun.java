@@ -22,6 +22,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Definitions;
 import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.time.Instant;
@@ -93,7 +94,7 @@ final class WrittenRun implements AutoCloseable {
   }
 
   void join(String agent) {
-    ledger(new AgentAccepted(agent, NONE, 100, 100L, now()));
+    ledger(new AgentAccepted(agent, Definitions.anyKey(), 100, 100L, now()));
   }
 
   /** Lets an agent train fewer steps from now on. */

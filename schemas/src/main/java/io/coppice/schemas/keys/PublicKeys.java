@@ -42,14 +42,8 @@ public final class PublicKeys {
     return fingerprint(Signatures.encode(key));
   }
 
-  /**
-   * Returns the {@linkplain #fingerprint(PublicKey) fingerprint} of a key from the log.
-   *
-   * @param der empty if an agent does not sign; the result is then {@code none}
-   */
+  /** Returns the {@linkplain #fingerprint(PublicKey) fingerprint} of a key from the log. */
   public static String fingerprint(ByteBuffer der) {
-    return !der.hasRemaining()
-        ? "none"
-        : HexFormat.of().formatHex(ContentDigest.ofBytes(der).array());
+    return HexFormat.of().formatHex(ContentDigest.ofBytes(der).array());
   }
 }

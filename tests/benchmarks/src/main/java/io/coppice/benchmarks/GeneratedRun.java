@@ -192,8 +192,7 @@ final class GeneratedRun implements AutoCloseable {
 
   private void send(UpdateSubmitted submission, UpdateRecords.Encoder encoder) {
     UpdateShape shape = new UpdateShape(run.shards(), run.layout().size(), 0);
-    UpdateRecords.of(run, shape, submission, encoder, Optional.of(key.getPrivate()))
-        .send(writer, serdes);
+    UpdateRecords.of(run, shape, submission, encoder, key.getPrivate()).send(writer, serdes);
   }
 
   @Override
@@ -264,7 +263,7 @@ final class GeneratedRun implements AutoCloseable {
         new UpdateShape(run.shards(), delta.length, 0),
         submission,
         (kind, shard, from, count) -> encoding.encode(delta, from, count),
-        Optional.of(key.getPrivate()));
+        key.getPrivate());
   }
 
   static UpdateSubmitted submission(RunDefinition run, int round, String agent) {

@@ -22,7 +22,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.BenchmarkMode;
@@ -86,7 +85,7 @@ public class KeeperBenchmark {
               new UpdateShape(run.shards(), delta.length, 0),
               submission,
               (kind, shard, from, count) -> blinder.blind(kind, shard, delta, from, count),
-              Optional.of(identity.getPrivate()));
+              identity.getPrivate());
       submissions.add(submission);
       update = records.shards().getFirst().getValues();
     }

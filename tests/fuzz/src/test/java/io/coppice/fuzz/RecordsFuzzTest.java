@@ -130,7 +130,8 @@ class RecordsFuzzTest {
     }
 
     private static Entry absence(RunDefinition run) {
-      AgentAbsent absent = Absence.of(run, "agent-0", AbsenceReason.DATA, Optional.empty());
+      AgentAbsent absent =
+          Absence.of(run, "agent-0", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate());
       byte[] value = SERDES.metrics.serialize("", new MetricEntry(run.id(), absent));
       return new Entry(Topic.METRICS, 0, Long.MAX_VALUE, run.since(), run.id(), value);
     }

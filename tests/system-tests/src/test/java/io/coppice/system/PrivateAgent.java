@@ -144,7 +144,7 @@ final class PrivateAgent implements AutoCloseable {
               }
               return blinded;
             },
-            Optional.of(keys.getPrivate()));
+            keys.getPrivate());
     writer.begin();
     records.send(writer, cluster.serdes());
     writer.flush();

@@ -11,7 +11,6 @@ import io.coppice.run.model.FoldedRound;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;
-import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
@@ -114,16 +113,9 @@ final class Proof {
         assertThat(submission.getWeight()).isEqualTo(contributor.getWeight());
         assertThat(log.joins())
             .filteredOn(joined -> joined.getAgentId().equals(submission.getAgentId()))
-            .anyMatch(joined -> isSignedAs(joined, submission));
+            .anyMatch(joined -> Signatures.isSignedBy(submission, joined.getPublicKey()));
       }
     }
-  }
-
-  /** Whether the agent's key signed it; an agent without a key must not sign. */
-  private static boolean isSignedAs(AgentJoined joined, UpdateSubmitted submission) {
-    return joined.getPublicKey().hasRemaining()
-        ? Signatures.isSignedBy(submission, Signatures.publicKey(joined.getPublicKey()))
-        : !submission.getSignature().hasRemaining();
   }
 
   /** Submissions that the ledger neither counts nor rejects. At the end, there are none. */

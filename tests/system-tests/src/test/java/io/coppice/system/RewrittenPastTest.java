@@ -77,7 +77,7 @@ class RewrittenPastTest {
     assertThat(verified.violation()).isEmpty();
     SignedPast signed = verified.signedPast();
     assertThat(signed.lastRound()).isEqualTo(ROUNDS - 1);
-    assertThat(signed.unsigned() + signed.otherModels()).isZero();
+    assertThat(signed.otherModels()).isZero();
   }
 
   @Test
@@ -155,7 +155,6 @@ class RewrittenPastTest {
     cluster.stopKeepers();
     MemoryEvidence log = cluster.evidence(secret);
     assertThat(log.verify().signedPast().lastRound()).isEqualTo(1);
-    assertThat(log.verify().signedPast().unsigned()).isZero();
     changeEvents(log, RoundOpened.class, RewrittenPastTest::openEarlier);
     mendChain(log);
     finds(log, 1, "basis", "The agent has signed other rounds before it.");

@@ -260,25 +260,17 @@ final class AuditVerifyCommand extends Subcommand {
   /** What nobody could have changed without the agents' keys, and what only the seal protects. */
   private void printSigned(RunDefinition run, Verification result) {
     SignedPast signed = result.signedPast();
-    if (result.updates() == 0) {
+    if (signed.lastRound() == null) {
       return;
     }
     out.println(
-        signed.lastRound() == null
-            ? "The agents have not signed the rounds before their updates. So the operator of"
-                + " the log could have changed them; only the seal shows that."
-            : "Signed by the agents: everything before "
-                + Figures.round(signed.lastRound())
-                + ". The rest is protected by the seal alone.");
-    if (signed.lastRound() != null && run.definition().getTrustedKeys() == null) {
+        "Signed by the agents: everything before "
+            + Figures.round(signed.lastRound())
+            + ". The rest is protected by the seal alone.");
+    if (run.definition().getTrustedKeys() == null) {
       out.println(
           "Anybody could join (agents.trusted-keys). So somebody could have invented all"
               + " agents; only the seal shows that.");
-    }
-    if (signed.lastRound() != null && signed.unsigned() > 0) {
-      out.printf(
-          "%s counted without signing the rounds before.%n",
-          Figures.count(signed.unsigned(), "update"));
     }
     if (signed.otherModels() > 0) {
       out.println(

@@ -38,7 +38,6 @@ import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunStopped;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.TensorEncoding;
@@ -47,7 +46,6 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
-import java.security.PrivateKey;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -112,9 +110,7 @@ class RunViewTest {
   @Test
   void namesSlowAgentsUntilTheyKeepUp() {
     TrainingRun.Builder definition =
-        Definitions.run("run")
-            .setSignatures(SignatureRule.OPTIONAL)
-            .setTraining(Definitions.training(25, 10, 0.1, 1.0));
+        Definitions.run("run").setTraining(Definitions.training(25, 10, 0.1, 1.0));
     RunDefinition run = RunDefinition.of(definition.build(), 42);
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, List::of);
@@ -122,7 +118,7 @@ class RunViewTest {
     // All updates weigh 100. That is all that a, b and c have declared, but less than d has.
     for (String agent : List.of("a", "b", "c", "d")) {
       long most = agent.equals("d") ? 250 : 100;
-      ledger(view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 1, most, Instant.EPOCH));
+      ledger(view, state, new AgentAccepted(agent, Definitions.anyKey(), 1, most, Instant.EPOCH));
     }
     MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
     answer(view, "d", 0, 45_000); // metrics may be read before the ledger
@@ -138,7 +134,7 @@ class RunViewTest {
     assertThat(StatusLine.of(view)).contains(new StatusLine("slow", "d " + text));
     assertThat(RunJson.of(view).at("/slow/d").asText()).isEqualTo(text);
 
-    ledger(view, state, new AgentAccepted("d", ByteBuffer.allocate(0), 1, 100L, Instant.EPOCH));
+    ledger(view, state, new AgentAccepted("d", Definitions.anyKey(), 1, 100L, Instant.EPOCH));
     ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(60)).orElseThrow());
     answer(view, "d", 1, 60_600);
     close(view, run, state, mask, 1);
@@ -153,12 +149,11 @@ class RunViewTest {
   }
 
   private void stayAway(RunView view, RunDefinition run, KeyPair keys) {
-    Optional<PrivateKey> key = Optional.of(keys.getPrivate());
     take(
         view,
         Topic.METRICS,
         serdes.metrics,
-        new MetricEntry("run", Absence.of(run, "a", AbsenceReason.DATA, key)));
+        new MetricEntry("run", Absence.of(run, "a", AbsenceReason.DATA, keys.getPrivate())));
   }
 
   /** The loss of predicted numbers need not agree with R², and R² may be below 0. */
@@ -166,7 +161,6 @@ class RunViewTest {
   void theBestRoundOfPredictedNumbersHasTheHighestR2() {
     TrainingRun.Builder prices =
         Definitions.run("run")
-            .setSignatures(SignatureRule.OPTIONAL)
             .setLoss(Loss.SQUARED_ERROR)
             .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 1))
             .setData(
@@ -182,8 +176,7 @@ class RunViewTest {
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (String agent : List.of("a", "b")) {
-      ledger(
-          view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
+      ledger(view, state, new AgentAccepted(agent, Definitions.anyKey(), 100, 100L, Instant.EPOCH));
     }
     MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
     mask.setDigest(ContentDigest.of(mask));
@@ -219,7 +212,6 @@ class RunViewTest {
     int first = earlier == null ? 0 : -1;
     TrainingRun.Builder definition =
         Definitions.run(id)
-            .setSignatures(SignatureRule.OPTIONAL)
             .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), classes))
             .setRounds(evaluations.length + first);
     if (earlier != null) {
@@ -242,8 +234,7 @@ class RunViewTest {
     RunView view = new RunView(serdes, run, null, () -> List.of(earlier.run(), run));
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (String agent : List.of("a", "b")) {
-      ledger(
-          view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
+      ledger(view, state, new AgentAccepted(agent, Definitions.anyKey(), 100, 100L, Instant.EPOCH));
     }
     MaskPublished mask = publish(view, 0, Mask.full(run.layout()));
     for (int round = first; round < first + evaluations.length; round++) {
@@ -350,7 +341,6 @@ class RunViewTest {
   private RunView cutTo(Long maxMacs, int rounds, Evaluation... evaluations) {
     TrainingRun.Builder definition =
         Definitions.run("run")
-            .setSignatures(SignatureRule.OPTIONAL)
             .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
             .setRounds(rounds);
     definition.getPruning().setPolicy("units");

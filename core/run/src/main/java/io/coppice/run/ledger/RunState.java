@@ -28,7 +28,6 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Unblinding;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.keys.PublicKeys;
@@ -349,7 +348,7 @@ public final class RunState {
       RunDefinition run, String agentId, ByteBuffer publicKey, Optional<ByteBuffer> joined) {
     boolean isListed = run.definition().getTrustedKeys() != null;
     Optional<ByteBuffer> due = isListed ? run.trustedKey(agentId) : joined;
-    if (!publicKey.hasRemaining() && run.definition().getSignatures() == SignatureRule.REQUIRED) {
+    if (!publicKey.hasRemaining()) {
       return fault(
           RejectReason.UNTRUSTED_KEY,
           "Run %s takes only signed updates, and agent %s has no key.",

@@ -15,13 +15,12 @@ import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * The records of one update.
  *
  * @param shards in the order of the submission's digests
- * @param submission names them; signed, if the sender does
+ * @param submission names them, and is signed
  */
 public record UpdateRecords(
     RunDefinition run, List<UpdateShard> shards, UpdateSubmitted submission) {
@@ -35,20 +34,20 @@ public record UpdateRecords(
    * Cuts an update into shards.
    *
    * @param statement the submission without shards and signature; it is completed
-   * @param key signs it; empty for an agent that does not sign
+   * @param key signs it
    */
   public static UpdateRecords of(
       RunDefinition run,
       UpdateShape shape,
       UpdateSubmitted statement,
       Encoder encoder,
-      Optional<PrivateKey> key) {
+      PrivateKey key) {
     List<UpdateShard> shards = new ArrayList<>();
     cut(run, shape, ShardKind.DELTA, encoder, shards);
     cut(run, shape, ShardKind.IMPORTANCE, encoder, shards);
     statement.setShards(shards.stream().map(UpdateRecords::digest).toList());
     statement.setPayloadBytes(shards.stream().mapToLong(s -> s.getValues().remaining()).sum());
-    key.ifPresent(k -> statement.setSignature(Signatures.sign(statement, k)));
+    statement.setSignature(Signatures.sign(statement, key));
     ByteBuffer digest = ContentDigest.of(statement);
     for (UpdateShard shard : shards) {
       shard.setRunId(run.id());
@@ -60,9 +59,9 @@ public record UpdateRecords(
       shard.setImportanceShards(shape.importanceShards());
       shard.setWeight(statement.getWeight());
     }
-    if (key.isPresent() && run.isLarge()) {
+    if (run.isLarge()) {
       int chosen = Math.floorMod(digest.getInt(0), shape.deltaShards());
-      shards.get(chosen).setSigned(Signatures.copy(statement, key.get()));
+      shards.get(chosen).setSigned(Signatures.copy(statement, key));
     }
     return new UpdateRecords(run, shards, statement);
   }

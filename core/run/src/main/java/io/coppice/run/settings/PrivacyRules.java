@@ -6,7 +6,6 @@ import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Privacy;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -58,10 +57,6 @@ record PrivacyRules(TrainingRun run, Problems problems) {
         run.getTraining().getWeights() == UpdateWeights.EQUAL,
         Settings.UPDATE_WEIGHTS,
         "In a private run nobody learns how many samples an agent has; leave training.weights out.");
-    problems.expect(
-        run.getSignatures() == SignatureRule.REQUIRED,
-        Settings.PRIVACY,
-        "In a private run all agents must sign.");
   }
 
   private void partners(Privacy privacy) {

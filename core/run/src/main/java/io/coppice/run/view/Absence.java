@@ -28,11 +28,11 @@ public final class Absence {
 
   /** Says it. The agent's own log has the details, which may show its data. */
   public static AgentAbsent of(
-      RunDefinition run, String agentId, AbsenceReason reason, Optional<PrivateKey> key) {
+      RunDefinition run, String agentId, AbsenceReason reason, PrivateKey key) {
     AgentAbsent absent =
         new AgentAbsent(
             agentId, reason, Instant.now().truncatedTo(ChronoUnit.MILLIS), ByteBuffer.allocate(0));
-    key.ifPresent(own -> absent.setSignature(Signatures.sign(content(run, absent), own)));
+    absent.setSignature(Signatures.sign(content(run, absent), key));
     return absent;
   }
 
@@ -49,7 +49,7 @@ public final class Absence {
       Optional<AbsenceReason> reason,
       PrivateKey key) {
     writer.sendMetric(log.serdes(), new AgentPresent(name, CoppiceVersion.read()));
-    reason.ifPresent(why -> writer.sendMetric(log.serdes(), of(run, name, why, Optional.of(key))));
+    reason.ifPresent(why -> writer.sendMetric(log.serdes(), of(run, name, why, key)));
   }
 
   /** Whether the agent itself says so, as far as the run names its key. */

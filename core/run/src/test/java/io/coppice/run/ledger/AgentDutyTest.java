@@ -11,7 +11,6 @@ import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.time.Instant;
@@ -28,11 +27,7 @@ class AgentDutyTest {
 
   private final RunDefinition run =
       RunDefinition.of(
-          Definitions.run("run")
-              .setSignatures(SignatureRule.OPTIONAL)
-              .setParticipation(new Participation(60, 5, 1_000L, 10))
-              .build(),
-          0);
+          Definitions.run("run").setParticipation(new Participation(60, 5, 1_000L, 10)).build(), 0);
   private final RunState state = new RunState(run);
   private final Map<String, AgentDuty> duties = new TreeMap<>();
 
@@ -41,7 +36,7 @@ class AgentDutyTest {
     append(new RunAccepted(run.digestBytes(), Instant.EPOCH));
     for (int agent = 10; agent < 70; agent++) {
       duties.put("a" + agent, new AgentDuty(run, "a" + agent));
-      append(new AgentAccepted("a" + agent, NONE, 1, 1L, Instant.EPOCH));
+      append(new AgentAccepted("a" + agent, Definitions.anyKey(), 1, 1L, Instant.EPOCH));
     }
   }
 

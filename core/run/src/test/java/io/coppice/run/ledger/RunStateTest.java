@@ -32,7 +32,6 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
@@ -244,15 +243,14 @@ class RunStateTest {
     assertThat(run.refusal("a", key("thief"))).isPresent();
     assertThat(run.refusal("a", NONE)).isPresent();
     refuses(() -> apply(accepted("a", key("thief"), 100)), "publicKey");
-    apply(accepted("b", NONE, 100));
-    assertThat(run.refusal("b", key("b"))).isPresent();
   }
 
   @Test
-  void nobodyJoinsWithoutAKeyIfTheRunRequiresSignatures() {
-    define(definition().setSignatures(SignatureRule.REQUIRED));
+  void nobodyJoinsWithoutAKey() {
+    accept();
     assertThat(run.refusal("a", key("a"))).isEmpty();
     assertThat(run.refusal("a", NONE)).isPresent();
+    refuses(() -> apply(accepted("a", NONE, 100)), "publicKey");
   }
 
   @Test
@@ -268,7 +266,7 @@ class RunStateTest {
   @Test
   void aSmallerWeightCountsFromTheNextRoundOn() {
     start("a", "b");
-    apply(accepted("a", NONE, 10));
+    apply(accepted("a", key("a"), 10));
     assertThat(run.agents().get("a").getMaxWeight()).isEqualTo(100);
     close("a", "b");
     assertThat(run.agents().get("a").getMaxWeight()).isEqualTo(10);
@@ -471,7 +469,7 @@ class RunStateTest {
 
   private void join(String... agents) {
     for (String agent : agents) {
-      apply(accepted(agent, run.run().isPrivate() ? key(agent) : NONE, 100));
+      apply(accepted(agent, key(agent), 100));
     }
   }
 
@@ -582,8 +580,7 @@ class RunStateTest {
     TrainingRun.Builder definition =
         Definitions.run("run")
             .setRounds(2)
-            .setParticipation(new Participation(2, 2, DEADLINE.toEpochMilli(), null))
-            .setSignatures(SignatureRule.OPTIONAL);
+            .setParticipation(new Participation(2, 2, DEADLINE.toEpochMilli(), null));
     definition.getPruning().setPolicy(RunDefinition.NO_PRUNING);
     return definition;
   }

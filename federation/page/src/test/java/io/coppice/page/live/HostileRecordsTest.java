@@ -35,7 +35,6 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunAccepted;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
@@ -50,7 +49,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -74,7 +72,7 @@ class HostileRecordsTest {
   private final Map<String, String> failures = new TreeMap<>();
 
   private static TrainingRun open() {
-    return Definitions.run("run").setRounds(3).setSignatures(SignatureRule.OPTIONAL).build();
+    return Definitions.run("run").setRounds(3).build();
   }
 
   @Test
@@ -150,8 +148,8 @@ class HostileRecordsTest {
   private void writeRun() {
     ledger(new RunAccepted(run.digestBytes(), Instant.EPOCH));
     metric(new AgentPresent("a", "1.0"));
-    metric(Absence.of(run, "b", AbsenceReason.DATA, Optional.empty()));
-    ledger(new AgentAccepted("a", NONE, 100, 100L, Instant.EPOCH));
+    metric(Absence.of(run, "b", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate()));
+    ledger(new AgentAccepted("a", Definitions.anyKey(), 100, 100L, Instant.EPOCH));
     MaskPublished mask = fullMask();
     log.add(raw(Topic.MASKS, mask));
     metric(

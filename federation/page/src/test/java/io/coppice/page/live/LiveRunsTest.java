@@ -28,7 +28,6 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RunAccepted;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -73,7 +72,7 @@ class LiveRunsTest {
     runs.add(view);
     ledger(new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (int agent = 0; agent < agents; agent++) {
-      ByteBuffer key = run.isPrivate() ? run.trustedKey("agent-" + agent).orElseThrow() : NONE;
+      ByteBuffer key = run.trustedKey("agent-" + agent).orElse(Definitions.anyKey());
       ledger(new AgentAccepted("agent-" + agent, key, 100, 100L, Instant.EPOCH));
     }
     for (String keeper : run.keepers()) {
@@ -162,7 +161,6 @@ class LiveRunsTest {
 
   private static RunDefinition definition(int agents) {
     TrainingRun.Builder run = Definitions.run("run");
-    run.setSignatures(SignatureRule.OPTIONAL);
     run.getParticipation().setExpectedAgents(agents);
     return RunDefinition.of(run.build(), 42);
   }
@@ -257,7 +255,6 @@ class LiveRunsTest {
   @Tag("slow")
   void longRunsTakeLittleMemory() throws IOException {
     TrainingRun.Builder run = Definitions.run("run").setRounds(ROUNDS + 1);
-    run.setSignatures(SignatureRule.OPTIONAL);
     run.getArchitecture().setNetwork("conv2");
     run.getArchitecture().setInputShape(List.of(1, 36, 36));
     run.getParticipation().setExpectedAgents(AGENTS);

@@ -22,7 +22,6 @@ import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
-import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrustedRecords;
@@ -101,9 +100,7 @@ class StoppedRunTest {
     try (EmbeddedCluster embedded =
         EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
       EventLog log = EventLog.of(embedded.config());
-      RunDefinition run =
-          log.define(
-              Definitions.run("late").setSignatures(SignatureRule.OPTIONAL).setRounds(1).build());
+      RunDefinition run = log.define(Definitions.run("late").setRounds(1).build());
       finishLongAgo(log, run);
       try (RunView view = new RunView(log, run)) {
         AtomicInteger looks = new AtomicInteger();
@@ -131,7 +128,7 @@ class StoppedRunTest {
       ledger.accept(new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
       List<Contributor> all = new ArrayList<>();
       for (String agent : List.of("a", "b")) {
-        ledger.accept(new AgentAccepted(agent, none, 100, 100L, Instant.EPOCH));
+        ledger.accept(new AgentAccepted(agent, Definitions.anyKey(), 100, 100L, Instant.EPOCH));
         all.add(new Contributor(agent, 100L, ByteBuffer.allocate(ContentDigest.BYTES)));
       }
       ledger.accept(state.opening(Instant.EPOCH).orElseThrow());
