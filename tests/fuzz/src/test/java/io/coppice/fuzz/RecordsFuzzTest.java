@@ -2,6 +2,10 @@ package io.coppice.fuzz;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.file.Files;
+import java.io.IOException;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.sun.management.ThreadMXBean;
 import io.coppice.aggregator.shards.ShardChecks;
@@ -79,9 +83,13 @@ class RecordsFuzzTest {
               "solve",
               "statistics",
               "fedavg-table",
-              "dpsgd-table")
+              "dpsgd-table",
+              "histograms")
           .map(Run::read)
           .toList();
+
+  private static final String FINDINGS =
+      "tests/fuzz/src/test/resources/io/coppice/fuzz/RecordsFuzzTestInputs/records/";
 
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final long MOST_BYTES = 100 << 20;
@@ -178,6 +186,24 @@ class RecordsFuzzTest {
     if (!isCheap(run, entry)) {
       assertThat(isCheap(run, entry)).as("takes little memory and time").isTrue();
     }
+  }
+
+  /** A change of format must not make a finding fail earlier, such as in the decoder. */
+  @ParameterizedTest
+  @CsvSource({
+    "negative-tensor-shape, has an invalid shape",
+    "scalar-gemm-weight, its weight must be a matrix"
+  })
+  void findingsStillReachTheirCheck(String finding, String detail) throws IOException {
+    byte[] input = Files.readAllBytes(Repository.file(FINDINGS + finding));
+    byte[] value = Arrays.copyOfRange(input, 2, input.length);
+    List<String> details = new ArrayList<>();
+    RunRecords.definition(
+        new Entry(TOPICS.get(input[1]), 0, 0, 0, "run", value),
+        SERDES,
+        1,
+        ignored -> details.add(ignored.detail()));
+    assertThat(details).singleElement().asString().contains(detail);
   }
 
   private static boolean isCheap(Run run, Entry entry) {
