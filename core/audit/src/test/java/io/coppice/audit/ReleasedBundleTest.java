@@ -4,15 +4,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogRecord;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * This version verifies the runs that {@code deploy/release/renew-format} has recorded, bit for
@@ -23,26 +34,48 @@ class ReleasedBundleTest {
   private static final Path BUNDLES =
       Path.of(System.getProperty("basedir", ""), "src/test/resources/bundles");
 
+  static List<Path> bundles() throws IOException {
+    try (Stream<Path> all = Files.list(BUNDLES)) {
+      return all.filter(Files::isDirectory).sorted().toList();
+    }
+  }
+
+  @Test
+  void everyAlgorithmAndPolicyHasAStoredRun() throws Exception {
+    Set<String> algorithms = new HashSet<>();
+    Set<String> policies = new HashSet<>();
+    for (Path bundle : bundles()) {
+      try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
+        RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
+        algorithms.add(run.algorithm().name());
+        List<MaskOrigin> origins = new ArrayList<>();
+        evidence.forEach(
+            run, Topic.MASKS, MaskPublished.class, (_, mask) -> origins.add(mask.getOrigin()));
+        if (run.prunesNothing() || origins.contains(MaskOrigin.RECONFIGURATION)) {
+          policies.add(run.definition().getPruning().getPolicy());
+        }
+      }
+    }
+    String advice = "add a run to deploy/release/renew-format for each one that is missing";
+    assertThat(algorithms)
+        .as("algorithms; " + advice)
+        .containsAll(Algorithm.all().stream().map(Algorithm::name).toList());
+    assertThat(policies)
+        .as("policies that have decided a mask; " + advice)
+        .containsAll(MaskPolicy.all().stream().map(MaskPolicy::name).toList());
+  }
+
   @ParameterizedTest
-  @CsvSource({
-    "fedavg-open, fedavg, true",
-    "fedavg-private, fedavg, true",
-    "dpsgd, dpsgd, false",
-    "solve, solve, true",
-    "statistics, statistics, false",
-    "fedavg-table, fedavg-table, false",
-    "dpsgd-table, dpsgd-table, false"
-  })
-  void storedRunsKeepTheirSeal(String bundle, String algorithm, boolean prunes) throws Exception {
-    try (BundleEvidence evidence = BundleEvidence.open(BUNDLES.resolve(bundle))) {
+  @MethodSource("bundles")
+  void storedRunsKeepTheirSeal(Path bundle) throws Exception {
+    try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
       assertThat(evidence.checkFiles(fraction -> {})).isEmpty();
       RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
       Verification verification =
           new RunVerifier(evidence, run, RunVerifier.Options.all(), round -> {}).verify();
       assertThat(verification.violation()).isEmpty();
       assertThat(verification.finished()).isTrue();
-      assertThat(run.algorithm().name()).isEqualTo(algorithm);
-      assertThat(verification.masks()).isGreaterThanOrEqualTo(prunes ? 1 : 0);
+      assertThat(verification.masks()).isGreaterThanOrEqualTo(run.prunesNothing() ? 0 : 1);
       assertThat(verification.head()).isEqualTo(evidence.manifest().head().digest());
     }
   }
