@@ -35,8 +35,10 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Repository;
+import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -49,6 +51,8 @@ import java.util.SortedMap;
 import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.apache.avro.specific.SpecificRecord;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -79,9 +83,13 @@ class RecordsFuzzTest {
               "solve",
               "statistics",
               "fedavg-table",
-              "dpsgd-table")
+              "dpsgd-table",
+              "histograms")
           .map(Run::read)
           .toList();
+
+  private static final String FINDINGS =
+      "tests/fuzz/src/test/resources/io/coppice/fuzz/RecordsFuzzTestInputs/records/";
 
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final long MOST_BYTES = 100 << 20;
@@ -130,7 +138,8 @@ class RecordsFuzzTest {
     }
 
     private static Entry absence(RunDefinition run) {
-      AgentAbsent absent = Absence.of(run, "agent-0", AbsenceReason.DATA, Optional.empty());
+      AgentAbsent absent =
+          Absence.of(run, "agent-0", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate());
       byte[] value = SERDES.metrics.serialize("", new MetricEntry(run.id(), absent));
       return new Entry(Topic.METRICS, 0, Long.MAX_VALUE, run.since(), run.id(), value);
     }
@@ -177,6 +186,24 @@ class RecordsFuzzTest {
     if (!isCheap(run, entry)) {
       assertThat(isCheap(run, entry)).as("takes little memory and time").isTrue();
     }
+  }
+
+  /** A change of format must not make a finding fail earlier, such as in the decoder. */
+  @ParameterizedTest
+  @CsvSource({
+    "negative-tensor-shape, has an invalid shape",
+    "scalar-gemm-weight, its weight must be a matrix"
+  })
+  void findingsStillReachTheirCheck(String finding, String detail) throws IOException {
+    byte[] input = Files.readAllBytes(Repository.file(FINDINGS + finding));
+    byte[] value = Arrays.copyOfRange(input, 2, input.length);
+    List<String> details = new ArrayList<>();
+    RunRecords.definition(
+        new Entry(TOPICS.get(input[1]), 0, 0, 0, "run", value),
+        SERDES,
+        1,
+        ignored -> details.add(ignored.detail()));
+    assertThat(details).singleElement().asString().contains(detail);
   }
 
   private static boolean isCheap(Run run, Entry entry) {
