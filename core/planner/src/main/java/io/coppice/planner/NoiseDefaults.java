@@ -149,8 +149,8 @@ public final class NoiseDefaults {
   }
 
   /**
-   * Gives the last rounds to validation and calibration. A series that began without them stays so:
-   * its model knows all rows, and its partners may have an earlier version.
+   * Gives the last rounds to validation and calibration. A series that began without them stays so,
+   * because its model knows all rows.
    */
   static void chooseMeasuring(RunDraft draft) {
     if (!draft.hasDifferentialPrivacy()) {

@@ -141,7 +141,7 @@ final class PruningDefaults {
   /** Whether a run that cuts units has the size that it would get by default. */
   static boolean areIn(TrainingRun run) {
 
-    if (RunDefinition.hasDifferentialPrivacy(run)) { // earlier versions also cut for other targets
+    if (RunDefinition.hasDifferentialPrivacy(run)) {
       return NoiseDefaults.areIn(run) && SHARE.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
     }
     return run.getPrivacy() != null

@@ -493,7 +493,7 @@ public final class RunView implements AutoCloseable {
         .toList();
   }
 
-  /** The agents that have each version of Coppice. The oldest ones do not say theirs. */
+  /** The agents that have each version of Coppice. */
   SortedMap<String, List<String>> versions() {
     return Stream.concat(agents().stream(), missingAgents().stream().filter(versions::containsKey))
         .collect(
