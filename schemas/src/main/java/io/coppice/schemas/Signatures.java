@@ -3,14 +3,12 @@ package io.coppice.schemas;
 import io.coppice.common.Buffers;
 import io.coppice.common.Caches;
 import java.nio.ByteBuffer;
-import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 import java.security.PublicKey;
-import java.security.Signature;
 import java.security.interfaces.EdECPrivateKey;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
@@ -208,33 +206,10 @@ public final class Signatures {
     }
     Ed25519.PublicPoint point =
         Ed25519.validatePublicKeyPartialExport(Buffers.toArray(der), DER_PREFIX.length);
-    // RFC 8032 allows keys of small order, so stored logs may have them. Only the JDK takes them.
-    return point == null
-        ? verifyWithJdk(digest, signed, publicKey(der))
-        : Ed25519.verify(
+    // There is no point for a key of small order, in whose name anybody could sign.
+    return point != null
+        && Ed25519.verify(
             Buffers.toArray(signed), 0, point, Buffers.toArray(digest), 0, digest.remaining());
-  }
-
-  /**
-   * Like {@link #isSignedBy(UpdateSubmitted, ByteBuffer)}, but the JDK must agree. It refuses some
-   * crafted signatures that RFC 8032 allows, so stored logs may have rejected them.
-   */
-  public static boolean isStrictlySignedBy(UpdateSubmitted submission, ByteBuffer key) {
-    return isSignedBy(submission, key)
-        && verifyWithJdk(ContentDigest.of(submission), submission.getSignature(), publicKey(key));
-  }
-
-  private static boolean verifyWithJdk(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
-    try {
-      Signature signature = Signature.getInstance(ALGORITHM);
-      signature.initVerify(key);
-      signature.update(digest.duplicate());
-      return signature.verify(Buffers.toArray(signed));
-    } catch (NoSuchAlgorithmException e) {
-      throw missing(e);
-    } catch (GeneralSecurityException e) {
-      return false; // malformed signature
-    }
   }
 
   private static AssertionError missing(NoSuchAlgorithmException e) {

@@ -59,19 +59,18 @@ class SignaturesTest {
   }
 
   @Test
-  void acceptsAKeyOfSmallOrderAsStoredLogsMayHave() {
+  void refusesAKeyOfSmallOrderForWhichAnybodyCanSign() {
     byte[] neutralPoint = Arrays.copyOf(new byte[] {1}, 32);
     PublicKey key = Signatures.publicKey(Signatures.encode(keys.getPublic()).put(12, neutralPoint));
     ByteBuffer signature = ByteBuffer.allocate(64).put(0, neutralPoint);
     ByteBuffer digest = ContentDigest.of(submission());
 
-    assertThat(Signatures.isSigned(digest, signature, key)).isTrue();
-    assertThat(Signatures.isSigned(digest, signature.put(32, (byte) 1), key)).isFalse();
+    assertThat(Signatures.isSigned(digest, signature, key)).isFalse();
   }
 
   /** R has order 4, and S = H(R, A, M) a. Only the equation with the cofactor holds. */
   @Test
-  void aCraftedSignatureIsValidButNotStrictly() throws Exception {
+  void verifiesWithTheCofactor() throws Exception {
     UpdateSubmitted submission = submission();
     ByteBuffer key = Signatures.encode(keys.getPublic());
     MessageDigest sha512 = MessageDigest.getInstance("SHA-512");
@@ -91,7 +90,6 @@ class SignaturesTest {
     submission.setSignature(ByteBuffer.allocate(64).put(32, reverse(s.toByteArray())));
 
     assertThat(Signatures.isSignedBy(submission, key)).isTrue();
-    assertThat(Signatures.isStrictlySignedBy(submission, key)).isFalse();
   }
 
   @Test
@@ -119,7 +117,6 @@ class SignaturesTest {
 
     assertThat(Signatures.isKey(key)).isFalse();
     assertThat(Signatures.isSignedBy(submission, key)).isFalse();
-    assertThat(Signatures.isStrictlySignedBy(submission, key)).isFalse();
     assertThat(Signatures.hasWrongCopy(shard)).isTrue();
     assertThatThrownBy(() -> Signatures.publicKey(key))
         .isInstanceOf(IllegalArgumentException.class)

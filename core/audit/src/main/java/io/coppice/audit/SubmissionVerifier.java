@@ -163,7 +163,7 @@ final class SubmissionVerifier implements AutoCloseable {
     }
     if (rejected.getReason() == RejectReason.BAD_SIGNATURE
         && agent != null
-        && Signatures.isStrictlySignedBy(submission.value(), agent.getPublicKey())) {
+        && Signatures.isSignedBy(submission.value(), agent.getPublicKey())) {
       throw Violation.at(
           rejection.record(),
           "reason",

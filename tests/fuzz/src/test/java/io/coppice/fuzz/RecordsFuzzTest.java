@@ -264,7 +264,7 @@ class RecordsFuzzTest {
     RunDefinition definition = run.definition();
     definition
         .trustedKey(submission.getAgentId())
-        .ifPresent(key -> Signatures.isStrictlySignedBy(submission, key));
+        .ifPresent(key -> Signatures.isSignedBy(submission, key));
     // The coordinator has refused other rounds before.
     int round = Math.clamp(submission.getRound(), definition.firstRound(), definition.lastRound());
     Admission admission = new Admission(definition, run.mask(), round);
