@@ -3,17 +3,24 @@ package clinic;
 import com.google.common.base.Splitter;
 import io.coppice.inference.Model;
 import io.coppice.inference.Prediction;
+import io.coppice.partner.Approver;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.Question;
+import io.coppice.partner.TerminalApprover;
+import java.io.InputStreamReader;
+import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 
 /**
  * Takes part in a run, and asks its model about one patient. The arguments are an invitation, a
- * table, the run, and a row such as {@code age=61,smoker=never}.
+ * table, the run, and a row with all its columns, such as {@code age=61,smoker=never}.
  */
 final class Clinic {
+
+  private final Approver owner =
+      new TerminalApprover(new InputStreamReader(System.in), new PrintWriter(System.out, true));
 
   void main(String[] arguments) throws InterruptedException {
     Path invitation = Path.of(arguments[0]);
@@ -24,7 +31,7 @@ final class Clinic {
     try (PartnerNode node =
             PartnerNode.builder(invitation, Path.of("clinic"))
                 .data(patients)
-                .approver(Clinic::ask)
+                .approver(this::ask)
                 .listener(event -> IO.println(event.text()))
                 .start();
         Model model = Model.open(node.awaitModel(run))) {
@@ -37,10 +44,10 @@ final class Clinic {
   /**
    * A program can know some answers. The others need a person, above all the comparison of keys.
    */
-  private static Optional<Boolean> ask(Question question) {
+  private Optional<Boolean> ask(Question question) {
     if (question instanceof Question.Noise) {
       return Optional.of(true); // the rows are about patients
     }
-    return Optional.ofNullable(IO.readln(question + "\nyes or no? ")).map("yes"::equals);
+    return owner.approve(question);
   }
 }

@@ -3,7 +3,7 @@ package io.coppice.console;
 import io.coppice.common.Shell;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.join.TerminalApprover;
+import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.python.Pipe;
 import io.coppice.partner.python.ScriptPartner;
 import io.coppice.partner.python.ScriptReader;

@@ -1,2 +1,2 @@
-/** The terminal and the boot service of {@code coppice join}. */
+/** The boot service of {@code coppice join}. */
 package io.coppice.console.join;

@@ -1,8 +1,7 @@
-package io.coppice.console.join;
+package io.coppice.partner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.partner.Question;
 import io.coppice.run.validation.RoundControl;
 import java.io.PrintWriter;
 import java.io.StringReader;

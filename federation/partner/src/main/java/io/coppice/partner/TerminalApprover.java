@@ -1,9 +1,7 @@
-package io.coppice.console.join;
+package io.coppice.partner;
 
 import io.coppice.consent.RunConsent;
 import io.coppice.data.Notation;
-import io.coppice.partner.Approver;
-import io.coppice.partner.Question;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.validation.RoundControl;
 import java.io.BufferedReader;
@@ -15,7 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Puts a partner's questions into sentences, and reads the answers. */
+/** Asks a person in the words of {@code coppice join}, and reads the answers line by line. */
 public final class TerminalApprover implements Approver {
 
   /** Characters of a line in a question. A column may have thousands of categories. */
@@ -24,6 +22,10 @@ public final class TerminalApprover implements Approver {
   private final BufferedReader in;
   private final PrintWriter out;
 
+  /**
+   * @param in gives a line for each answer; at its end, questions stay unanswered
+   * @param out must flush after each line
+   */
   public TerminalApprover(Reader in, PrintWriter out) {
     this.in = new BufferedReader(in);
     this.out = out;
@@ -52,7 +54,10 @@ public final class TerminalApprover implements Approver {
     return line(prompt + " [y/N]").map(line -> line.startsWith("y"));
   }
 
-  /** Asks whether a directory may get the owner's personalised models. No answer counts as no. */
+  /**
+   * For Coppice's own commands: asks whether a directory may get the owner's personalised models.
+   * No answer counts as no.
+   */
   public boolean sharesAdapted(Path directory) {
     out.printf(
         """
