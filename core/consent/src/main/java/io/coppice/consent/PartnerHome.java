@@ -31,6 +31,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.KeyPair;
@@ -134,8 +135,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public boolean prepare() {
     Set<PosixFilePermission> ownerOnly = PosixFilePermissions.fromString("rwx------");
+    subdirectory("");
+    hideFromGit();
     try {
-      if (Files.getPosixFilePermissions(subdirectory("")).equals(ownerOnly)) {
+      if (Files.getPosixFilePermissions(directory).equals(ownerOnly)) {
         return false;
       }
       Files.setPosixFilePermissions(directory, ownerOnly);
@@ -143,6 +146,18 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     } catch (IOException e) {
       throw UserError.badInput(
           e, "%s cannot be closed to other users; make yourself its owner.", directory);
+    }
+  }
+
+  /** People start a partner inside a repository, where {@code git add} would take its key. */
+  private void hideFromGit() {
+    if (Files.exists(directory.resolve(".git"))) {
+      return; // the owner has chosen to keep this directory in git
+    }
+    try {
+      Files.writeString(directory.resolve(".gitignore"), "*\n", StandardOpenOption.CREATE_NEW);
+    } catch (IOException _) {
+      // It exists already, or the disk is full, which must not prevent a start.
     }
   }
 

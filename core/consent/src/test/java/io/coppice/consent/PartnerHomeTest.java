@@ -63,6 +63,7 @@ class PartnerHomeTest {
   void otherUsersCannotReadTheDirectory() throws IOException {
     PartnerHome home = new PartnerHome("a", directory.resolve("a"));
     assertThat(home.prepare()).isFalse();
+    assertThat(home.file(".gitignore")).hasContent("*");
     home.key();
     Files.setPosixFilePermissions(home.directory(), PosixFilePermissions.fromString("rwxr-xr-x"));
 
