@@ -24,8 +24,8 @@ public record Proposal(DataSpec spec, List<Diagnostic> notes) {
     notes.warnIf(
         !rare.isEmpty() && data.size() >= RareValueSuppression.MIN_COUNTED,
         "class-name-revealed",
-        "Fewer than five people have class %s. A run's definition reveals its name, but reports"
-            + " five samples.",
+        "Fewer than five people have class %s. A run's public definition will show that name, and"
+            + " a count of five instead of the true one.",
         DataSpec.listed(rare));
     return data.samples().propose(data, classes, notes);
   }

@@ -159,8 +159,8 @@ public final class Model implements AutoCloseable {
     for (Row row : read) {
       if (!row.absent().isEmpty()) { // a misspelt key must not pass for a missing value
         throw new DataFormatException(
-            "The row has no column %s; give null if its value is missing.",
-            row.absent().getFirst());
+            "The row has no column %s; give null if a value is missing.",
+            String.join(", ", row.absent()));
       }
     }
     return predictRows(read);

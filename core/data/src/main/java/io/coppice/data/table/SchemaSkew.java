@@ -83,6 +83,7 @@ public final class SchemaSkew {
         }
         List<String> words =
             column.get().counts().entrySet().stream()
+                .filter(word -> word.getValue() > 0) // a schema may have emptied its cells
                 .filter(word -> isUnknown.test(word.getKey()))
                 .sorted(Map.Entry.<String, Integer>comparingByValue().reversed())
                 .map(word -> format("%.40s (%,d)", word.getKey(), word.getValue()))

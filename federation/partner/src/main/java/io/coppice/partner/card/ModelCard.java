@@ -409,10 +409,11 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
         test().has("accuracy")
             ? auc + "accuracy " + CardPage.estimate(test().get("accuracy"))
             : "mean absolute error " + CardPage.estimate(test().path("meanAbsoluteError"));
-    return "Model of run %s, %s%s."
+    return "Model of run %s, %s%s%s."
         .formatted(
             model.run(),
             model.round() < 0 ? "before its first round" : "after round " + model.round(),
+            json.has("blend") ? ", blended with its owner's models" : "",
             test().has("accuracy") || test().has("meanAbsoluteError")
                 ? ": %s on %s%s%s"
                     .formatted(
