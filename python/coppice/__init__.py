@@ -45,7 +45,8 @@ def join(
     """Trains a network together with others, on your own data. Takes part in all runs that fit the network.
 
     Returns when a run is finished, and no other one needs you. Then the model has the weights of the run that finished
-    first. For a client, they are returned. If your script is stopped, start it again: it resumes all runs.
+    first. For a client, they are returned as a list of NumPy arrays, in the order of the operator's file. If your
+    script is stopped, start it again: it resumes all runs.
 
     invitation -- the file that you have from the operator
     model      -- any network; frozen parameters stay as they are, and do not travel
