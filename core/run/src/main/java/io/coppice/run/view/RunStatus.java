@@ -64,10 +64,14 @@ public record RunStatus(
     int expected = run.run().definition().getParticipation().getExpectedAgents();
     return switch (run.standing()) {
       case DEFINED -> "is defined, but no aggregator has accepted it yet";
-      case WAITING ->
-          joined >= expected && !run.missingKeepers().isEmpty()
-              ? "waits for its keepers"
-              : "waits for agents: %d of %d have joined".formatted(joined, expected);
+      case WAITING -> {
+        if (joined >= expected && !run.missingKeepers().isEmpty()) {
+          yield "waits for its keepers";
+        }
+        yield hasEnoughAgents(run)
+            ? "has its agents, and waits for its first round"
+            : "waits for agents: %d of %d have joined".formatted(joined, expected);
+      }
       case RUNNING -> training(run);
       case STOPPED -> "is " + EventText.of(run.stopped().orElseThrow());
       case VOID ->
