@@ -18,7 +18,6 @@ import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RollbackDetector;
-import io.coppice.consent.RunFacts;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.MappingAdvice;
 import io.coppice.keeper.KeeperIdentity;
@@ -96,13 +95,10 @@ public final class PartnerNode implements AutoCloseable {
   private final AgentService agent;
   private final KeeperService keeper;
 
-  /** Empty for a partner with a trainer, and while its files are {@link #unread}. */
-  private volatile Optional<OwnFiles> files = Optional.empty();
+  /** A partner has either files or a trainer. */
+  private final Optional<OwnFiles> files;
 
-  /** Present if the consent was withdrawn at the start. */
-  private final Optional<UnreadFiles> unread;
-
-  private volatile Optional<DailyExport> export = Optional.empty();
+  private final Optional<DailyExport> export;
   private final Optional<TrainerWorkload> trainer;
   private final SharedDevice device;
 
@@ -115,8 +111,8 @@ public final class PartnerNode implements AutoCloseable {
   /** Null until the partner takes part. */
   private volatile @Nullable RollbackDetector detector;
 
-  /** Why this partner cannot continue, such as a dismissal by the relay; null while it can. */
-  private volatile @Nullable Throwable failure;
+  /** Why the relay no longer takes this partner; null while it does. */
+  private volatile @Nullable RelayException dismissal;
 
   /** What the relay knows about this partner's terms for noise. */
   private volatile String toldTerms = "";
@@ -248,8 +244,7 @@ public final class PartnerNode implements AutoCloseable {
 
     /**
      * Reads the data, waits for the relay, and takes part until it is closed. The first start also
-     * waits for the other partners and for the approver. After a withdrawal, the data are read only
-     * when the owner agrees again.
+     * waits for the other partners and for the approver.
      *
      * @throws UserError if data or directory are unusable, the directory is in use, or the owner
      *     does not agree
@@ -324,16 +319,19 @@ public final class PartnerNode implements AutoCloseable {
     given.rememberAnswers();
     trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
     device = trainer.isPresent() ? new SharedDevice(1) : deviceForKernels();
-    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
-    unread =
-        trainer.isEmpty() && home.hasConsented() && consent.state().isWithdrawn()
-            ? Optional.of(new UnreadFiles(dataPath(given), given.export))
+    export =
+        given.export.isPresent()
+            ? Optional.of(new DailyExport(given.export.get(), this::say))
             : Optional.empty();
     Optional<LocalDataSource> data =
-        trainer.isPresent() || unread.isPresent()
-            ? Optional.empty()
-            : Optional.of(readData(dataPath(given), given.export));
+        trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
+    export.ifPresent(own -> own.protect(data.orElseThrow()));
+    if (data.filter(own -> !own.newest().features().isEmpty()).isPresent()) {
+      home.openNoiseQuestion();
+    }
     Questions.askNoise(home, given.approver, this::mention);
+    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
+
     Invitation invitation = given.invitation;
     Membership member = home.member(invitation, given.proxy);
     connection = () -> home.connect(invitation, member);
@@ -349,8 +347,7 @@ public final class PartnerNode implements AutoCloseable {
     }
     trainer.ifPresent(_ -> home.forgetData());
     files = data.map(OwnFiles::new);
-    Workload workload =
-        unread.map(Workload::of).or(() -> files.map(Workload::of)).orElseGet(trainer::orElseThrow);
+    Workload workload = files.map(Workload::of).orElseGet(trainer::orElseThrow);
 
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
@@ -367,10 +364,8 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   private void noteDeclaration(Optional<LocalDataSource> data) {
-    if (data.isPresent() || trainer.isPresent()) { // unread files may still have theirs
-      home.noteDeclaration(
-          data.filter(own -> own.newest().grouping().describesNoPeople()).isPresent());
-    }
+    home.noteDeclaration(
+        data.filter(own -> own.newest().grouping().describesNoPeople()).isPresent());
   }
 
   private static SharedDevice deviceForKernels() {
@@ -378,24 +373,16 @@ public final class PartnerNode implements AutoCloseable {
     return ownsProcess ? SharedDevice.forOneAgent() : SharedDevice.embedded();
   }
 
-  private Path dataPath(Builder given) {
-    return given
-        .data
-        .or(home::data)
-        .orElseThrow(() -> UserError.badInput("--data is missing: name your file or directory."));
-  }
-
-  private LocalDataSource readData(Path path, Optional<Export> source) throws InterruptedException {
-    if (source.isPresent()) {
-      export = Optional.of(new DailyExport(source.get(), this::say));
-    }
+  private LocalDataSource readData(Builder given) {
+    Path path =
+        given
+            .data
+            .or(home::data)
+            .orElseThrow(
+                () -> UserError.badInput("--data is missing: name your file or directory."));
     LocalDataSource data =
         UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
     home.remember(path);
-    export.ifPresent(own -> own.protect(data));
-    if (!data.newest().features().isEmpty()) {
-      home.openNoiseQuestion();
-    }
     return data;
   }
 
@@ -423,7 +410,6 @@ public final class PartnerNode implements AutoCloseable {
     tasks.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
     tasks.every(Duration.ofHours(1), this::renewVoucher);
     files.ifPresent(OwnFiles::watch);
-    unread.ifPresent(own -> tasks.every(LOOK, own::readIfAgreed));
     detector = new RollbackDetector(consent, log, this::say, this::startOver);
   }
 
@@ -466,7 +452,7 @@ public final class PartnerNode implements AutoCloseable {
    */
   public Path awaitModel(String runId) throws InterruptedException {
     LogKeys.checkGivenName("The run", runId);
-    if (trainer.isPresent()) {
+    if (files.isEmpty()) {
       throw UserError.badInput("A partner with a trainer stores no models: use awaitParameters.");
     }
     while (home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
@@ -526,12 +512,11 @@ public final class PartnerNode implements AutoCloseable {
    * Waits until this partner is closed.
    *
    * @return false if it still runs after {@code atMost}
-   * @throws UserError if the operator has withdrawn its invitation, or if the data turn out to be
-   *     unusable when the owner ends a withdrawal
+   * @throws UserError if the operator has withdrawn its invitation
    */
   public boolean awaitEnd(Duration atMost) throws InterruptedException {
     boolean hasEnded = ended.await(atMost.toMillis(), TimeUnit.MILLISECONDS);
-    Throwable why = failure;
+    RelayException why = dismissal;
     if (why != null) {
       throw UserError.failed(why, "%s", why.getMessage());
     }
@@ -547,54 +532,6 @@ public final class PartnerNode implements AutoCloseable {
     Failures.closeQuietly(detector, "the rollback detector");
     Failures.closeQuietly(lock, "the directory's lock");
     ended.countDown();
-  }
-
-  /** Files that nothing touches until the owner agrees again. The keeper works without them. */
-  private final class UnreadFiles implements PartnerData {
-    private final Path path;
-    private final Optional<Export> source;
-
-    UnreadFiles(Path path, Optional<Export> source) {
-      this.path = path;
-      this.source = source;
-      home.remember(path); // otherwise a later start could return to the data before
-    }
-
-    /** A failure ends the partner, as it would have ended its start. */
-    void readIfAgreed() {
-      if (files.isPresent() || failure != null || consent.state().isWithdrawn()) {
-        return;
-      }
-      try {
-        OwnFiles read = new OwnFiles(readData(path, source));
-        files = Optional.of(read);
-        read.watch();
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      } catch (RuntimeException | OutOfMemoryError e) {
-        fail(e);
-      }
-    }
-
-    @Override
-    public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
-      for (; files.isEmpty(); Thread.sleep(LOOK)) {
-        if (consent.state().isWithdrawn()) {
-          consent.decide(run, new RunFacts.Review()).enforce();
-        }
-      }
-      return files.orElseThrow().schemaFor(run);
-    }
-
-    @Override
-    public boolean hasNewPeople() {
-      return files.orElseThrow().hasNewPeople();
-    }
-
-    @Override
-    public AgentData samplesFor(RunDefinition run) throws InterruptedException {
-      return files.orElseThrow().samplesFor(run);
-    }
   }
 
   /** The owner's files, with what it should know before a run uses them. */
@@ -829,13 +766,9 @@ public final class PartnerNode implements AutoCloseable {
       if (e.status() != 403) {
         throw e;
       }
-      fail(e);
+      dismissal = e;
+      ended.countDown();
     }
-  }
-
-  private void fail(Throwable why) {
-    failure = why;
-    ended.countDown();
   }
 
   private void say(Diagnostic line) {
@@ -843,7 +776,7 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   private void complain(String line) {
-    if (failure == null) {
+    if (dismissal == null) {
       tell(new PartnerEvent.Problem(line));
     }
   }

@@ -54,12 +54,6 @@ class SchemaTest extends CoalitionStory {
     joins.get(north).await("You stay out of run stay-1: you have withdrawn");
     assertThat(status("stay-1").get("closedRounds").asInt()).isZero();
 
-    // A start that touched the table would fail now.
-    Path away = Files.move(north.file("patients.csv"), north.file("away.txt"));
-    reboot(north);
-    joins.get(north).await("You stay out of run stay-1: you have withdrawn");
-    Files.move(away, north.file("patients.csv"));
-
     north.start("join").answer("yes");
     awaitEnd("stay-1");
   }
