@@ -33,6 +33,7 @@ x-environment: &environment
   KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 1000
 
 x-broker: &broker
+  attach: false
   image: apache/kafka:4.3.1
   restart: unless-stopped
   init: true
