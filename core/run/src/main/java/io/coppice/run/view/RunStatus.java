@@ -65,12 +65,15 @@ public record RunStatus(
     return switch (run.standing()) {
       case DEFINED -> "is defined, but no aggregator has accepted it yet";
       case WAITING -> {
-        if (joined >= expected && !run.missingKeepers().isEmpty()) {
+        if (joined < expected) {
+          yield "waits for agents: %d of %d have joined".formatted(joined, expected);
+        }
+        if (!run.missingKeepers().isEmpty()) {
           yield "waits for its keepers";
         }
-        yield hasEnoughAgents(run)
-            ? "has its agents, and waits for its first round"
-            : "waits for agents: %d of %d have joined".formatted(joined, expected);
+        yield lacksPartners(run)
+            ? "waits for agents of more partners"
+            : "has its agents, and waits for its first round";
       }
       case RUNNING -> training(run);
       case STOPPED -> "is " + EventText.of(run.stopped().orElseThrow());
@@ -172,7 +175,7 @@ public record RunStatus(
    */
   public static String silence(RunView run) {
     Instant due = run.run().definition().getCreatedAt().plus(TIME_TO_JOIN);
-    return run.hasSilentAgents() && Instant.now().isAfter(due)
+    return run.hasSilentAgents() && !hasEnoughAgents(run) && Instant.now().isAfter(due)
         ? "Silent agents may be offline, or too old for this run (docs/operations.md#upgrade)."
         : "";
   }
