@@ -297,7 +297,13 @@ public final class JavaProcess implements AutoCloseable {
             classPath(".*/target/coppice-console-[^/]*\\.jar"),
             CLASS_ARCHIVE.resolveSibling("*").toString(),
             classPath(".*-tests\\.jar"));
-    return List.of("-XX:SharedArchiveFile=" + CLASS_ARCHIVE, "-Xlog:disable", "-cp", jars);
+    return List.of(
+        "-XX:SharedArchiveFile=" + CLASS_ARCHIVE,
+        "-XX:+UnlockDiagnosticVMOptions",
+        "-XX:ArchiveRelocationMode=0",
+        "-Xlog:disable",
+        "-cp",
+        jars);
   }
 
   /** The entries of the test's own class path that match. */
