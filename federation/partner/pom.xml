@@ -13,6 +13,11 @@
   <name>Coppice: partner</name>
   <description>A partner of a coalition as a library: agent, keeper, consent and models.</description>
 
+  <properties>
+    <!-- The Vector API needs the optimising compiler. -->
+    <test.jvm.compiler>--add-modules jdk.incubator.vector ${test.jvm.arithmetic}</test.jvm.compiler>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -83,7 +83,9 @@ final class Machine implements AutoCloseable {
     ProcessBuilder builder =
         new ProcessBuilder(program).directory(directory.toFile()).redirectErrorStream(true);
     builder.command().addAll(List.of(arguments));
-    builder.environment().put("COPPICE_JAVA_OPTS", JAVA_OPTIONS);
+    // Without the optimising compiler, a partner needs ten seconds more after each run.
+    boolean needsCompiler = List.of(String.join(" ", arguments).split(" ")).contains("join");
+    builder.environment().put("COPPICE_JAVA_OPTS", needsCompiler ? "" : JAVA_OPTIONS);
     builder.environment().put("PATH", coppice.getParent() + ":" + System.getenv("PATH"));
     builder.environment().putAll(environment);
     Command command = add(arguments, output -> builder.redirectOutput(output.toFile()).start());
