@@ -26,12 +26,12 @@ import io.coppice.schemas.Partner;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -48,6 +48,11 @@ final class Questions {
   private static final String DECLINED =
       "You stay out of these runs. To be asked again, run 'coppice join' once more.";
 
+  /**
+   * The words of a key are deliberately slow to compute, so all partners of a program share them.
+   */
+  private static final Map<Partner, String> KEY_WORDS = new ConcurrentHashMap<>();
+
   private final PartnerHome home;
   private final ConsentPolicy consent;
   private final EventLog log;
@@ -59,9 +64,6 @@ final class Questions {
 
   /** Only the next start asks again, so that no run can make an owner reconsider. */
   private final boolean wasWithdrawn;
-
-  /** A cache, because the words of a key are deliberately slow to compute. */
-  private final Map<Partner, String> keyWords = new HashMap<>();
 
   Questions(PartnerHome home, EventLog log, Approver approver, Consumer<String> say) {
     this.home = home;
@@ -338,7 +340,7 @@ final class Questions {
   }
 
   private String words(Partner partner) {
-    return keyWords.computeIfAbsent(
+    return KEY_WORDS.computeIfAbsent(
         partner, _ -> KeyWords.of(partner.getName(), partner.getPublicKey()));
   }
 

@@ -54,6 +54,7 @@ public record ServerKey(KeyStore store) {
     Process tool =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "keytool").toString(),
+                "-J-XX:TieredStopAtLevel=1", // halves the CPU time of such a short program
                 "-genkeypair",
                 "-alias",
                 NAME,
