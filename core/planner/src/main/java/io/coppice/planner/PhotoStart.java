@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /**
  * The MobileNet that photos start from, and its input. A budget gets a short network that is a
- * little too large, because deep cuts lose more accuracy. docs/results.md has the figures.
+ * little too large, because deep cuts lose more accuracy.
  */
 record PhotoStart(MobileNet network, Shape input) {
 

@@ -133,7 +133,7 @@ class RelayedRunTest {
     assertThat(log.roundsOf("agent-1")).contains(2);
   }
 
-  /** A measurement for docs/performance.md. Other programs disturb it, so it proves nothing. */
+  /** Only a measurement. Other programs disturb it, so it proves nothing. */
   @Test
   @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
   void howLongRoundsTake(@TempDir Path memory) throws Exception {

@@ -84,9 +84,7 @@ public record Personalisation(
     TrainedModel aloneModel,
     TrainedModel model) {
 
-  /**
-   * With fewer training rows, a blend scored over 0.01 below the common model (docs/results.md).
-   */
+  /** On four tables, a blend of fewer training rows scored over 0.01 below the common model. */
   static final int MIN_BLENDED_ROWS = 150;
 
   /** Of larger tables, a blend learns from a random sample, and is scored on one. */
