@@ -14,8 +14,8 @@
   <description>Tests that need a whole ring: brokers, aggregators, pruning services and agents.</description>
 
   <properties>
-    <!-- Classes that run at once. Four keep two cores busy. -->
-    <test.classes>4</test.classes>
+    <!-- Classes that run at once. Three keep two slow cores busy. More would only add polling. -->
+    <test.classes>3</test.classes>
   </properties>
 
   <dependencies>
