@@ -207,6 +207,7 @@ public final class AgentProgram extends Program {
   protected Service start(EventLog given, MeterRegistry meters) {
     EventLog log = given.sharingLedger();
     SharedDevice device = SharedDevice.forOneAgent();
+    device.warmUp(true);
     AgentService agent =
         new AgentService(log, identity, runs, Workload.of(own), device, speed, meters);
     return RollbackDetector.guard(agent, identity.consent(), log);

@@ -82,21 +82,17 @@ public final class SharedDevice implements Device {
    */
   public static SharedDevice forOneAgent() {
     RunMemory.keepHeapNear(Runtime.getRuntime().totalMemory());
-    return new SharedDevice(1, RunMemory::freeHeap).warmingUp();
-  }
-
-  /** The device of an agent inside another program. It never forces a garbage collection. */
-  public static SharedDevice embedded() {
-    return new SharedDevice(1, Runtime.getRuntime()::maxMemory).warmingUp();
+    return new SharedDevice(1, RunMemory::freeHeap);
   }
 
   /**
    * Compiles the fast kernels in the background, but lets a first round that comes at once go
-   * first.
+   * first. Meanwhile all networks of the process use plain loops.
+   *
+   * @param forImages false for tables, which need few of the kernels
    */
-  private SharedDevice warmingUp() {
-    WarmUp.start(used.completeOnTimeout(null, PATIENCE_SECONDS, TimeUnit.SECONDS));
-    return this;
+  public void warmUp(boolean forImages) {
+    WarmUp.start(forImages, used.completeOnTimeout(null, PATIENCE_SECONDS, TimeUnit.SECONDS));
   }
 
   /** Returns the account of the heap that this device's open runs have reserved. */

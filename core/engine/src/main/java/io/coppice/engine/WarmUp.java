@@ -44,12 +44,13 @@ public final class WarmUp {
   /**
    * Switches all networks of the process to plain loops, and back once the others are faster.
    *
+   * @param forImages false leaves out convolutions and sparse layers
    * @param turn compiling begins when it is complete
    * @return complete after the switch back
    */
-  public static CompletableFuture<Void> start(CompletableFuture<?> turn) {
+  public static CompletableFuture<Void> start(boolean forImages, CompletableFuture<?> turn) {
     isPending = true;
-    return turn.thenRunAsync(() -> compile(true, () -> isPending), THREAD);
+    return turn.thenRunAsync(() -> compile(forImages, () -> isPending), THREAD);
   }
 
   /**

@@ -13,7 +13,7 @@ class WarmUpTest {
   @Test
   void plainLoopsComputeUntilTheWarmUpIsOver() {
     CompletableFuture<Void> turn = new CompletableFuture<>();
-    CompletableFuture<Void> over = WarmUp.start(turn);
+    CompletableFuture<Void> over = WarmUp.start(true, turn);
     Kernels before = WarmUp.kernels();
     turn.complete(null);
     over.join();

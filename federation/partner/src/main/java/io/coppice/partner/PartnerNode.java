@@ -18,8 +18,10 @@ import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RollbackDetector;
+import io.coppice.data.Dataset;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.MappingAdvice;
+import io.coppice.engine.WarmUp;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.partner.models.LabelCheck;
@@ -318,13 +320,14 @@ public final class PartnerNode implements AutoCloseable {
     listener = given.listener;
     given.rememberAnswers();
     trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
-    device = trainer.isPresent() ? new SharedDevice(1) : deviceForKernels();
+    device = trainer.isEmpty() && ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1);
     export =
         given.export.isPresent()
             ? Optional.of(new DailyExport(given.export.get(), this::say))
             : Optional.empty();
     Optional<LocalDataSource> data =
         trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
+    data.ifPresent(own -> warmUp(own.newest()));
     export.ifPresent(own -> own.protect(data.orElseThrow()));
     if (data.filter(own -> !own.newest().features().isEmpty()).isPresent()) {
       home.openNoiseQuestion();
@@ -368,9 +371,17 @@ public final class PartnerNode implements AutoCloseable {
         data.filter(own -> own.newest().grouping().describesNoPeople()).isPresent());
   }
 
-  private static SharedDevice deviceForKernels() {
-    boolean ownsProcess = System.getProperty("coppice.launcher") != null;
-    return ownsProcess ? SharedDevice.forOneAgent() : SharedDevice.embedded();
+  private static boolean ownsProcess() {
+    return System.getProperty("coppice.launcher") != null;
+  }
+
+  private void warmUp(Dataset data) {
+    boolean forImages = data.height() * data.width() > 1; // signals need the same kernels
+    if (ownsProcess()) {
+      device.warmUp(forImages);
+    } else {
+      WarmUp.ahead(forImages); // other networks of the program must keep their kernels
+    }
   }
 
   private LocalDataSource readData(Builder given) {
