@@ -109,8 +109,9 @@
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.jvm.memory} -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
     <!-- Most tests are too short for Java's optimising compiler. Without it, the code cache would shrink to 48 MB. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
-    <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic and cryptography. -->
-    <test.jvm.arithmetic>-XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/cli/console/jvm/compiler-directives.json"</test.jvm.arithmetic>
+    <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic and cryptography.
+         The Vector API needs it. -->
+    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/cli/console/jvm/compiler-directives.json"</test.jvm.arithmetic>
   </properties>
 
   <dependencyManagement>

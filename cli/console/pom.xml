@@ -184,12 +184,5 @@
         </dependency>
       </dependencies>
     </profile>
-    <profile>
-      <id>faults</id>
-      <properties>
-        <!-- The slow test runs the README's demo. -->
-        <test.jvm.compiler>--add-modules jdk.incubator.vector ${test.jvm.arithmetic}</test.jvm.compiler>
-      </properties>
-    </profile>
   </profiles>
 </project>

@@ -14,8 +14,7 @@
   <description>Predictions of a trained model, for rows, photos and videos. Needs no Kafka.</description>
 
   <properties>
-    <!-- The Vector API needs the optimising compiler. -->
-    <test.jvm.compiler>--add-modules jdk.incubator.vector ${test.jvm.arithmetic}</test.jvm.compiler>
+    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
   </properties>
 
   <dependencies>

@@ -14,8 +14,7 @@
   <description>PruneFL and its relatives: which weights and units to keep.</description>
 
   <properties>
-    <!-- The Vector API needs the optimising compiler. -->
-    <test.jvm.compiler>--add-modules jdk.incubator.vector ${test.jvm.arithmetic}</test.jvm.compiler>
+    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
   </properties>
 
   <dependencies>

@@ -16,6 +16,9 @@
   <properties>
     <!-- Classes that run at once. Three keep two slow cores busy. More would only add polling. -->
     <test.classes>3</test.classes>
+    <!-- Most time goes into Kafka, which never gets to the optimising compiler, so its profiles are wasted.
+         Do not copy this to tests of convolutions: without profiles, they are several times slower. -->
+    <test.jvm.compiler>${test.jvm.arithmetic} -XX:-C1ProfileBranches -XX:-C1ProfileCalls -XX:-C1ProfileVirtualCalls -XX:-C1ProfileCheckcasts -XX:-C1ProfileInlinedCalls</test.jvm.compiler>
   </properties>
 
   <dependencies>

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.schemas.Signatures;
@@ -203,27 +204,28 @@ class DemoProcessTest {
         .endsWith("code 0");
   }
 
-  /**
-   * The other rings compute in plain loops. So does the audit here, like one on another machine.
-   */
+  /** The audit's process has only the quick compiler, so it computes in plain loops. */
   @Test
-  void ringLearnsWithTheVectorKernels() throws Exception {
+  void ringLearnsWithTheVectorKernelsAndIsAuditedWithout() throws Exception {
+    assertThat(Kernels.best().description()).contains("Vector API");
     Path data = SmallMnist.write(temporary.resolve("data"), 3000, 500);
-    Path directory = temporary.resolve("run");
+    String log = "--dir=" + temporary.resolve("run");
     Path report = temporary.resolve("report.json");
-    List<String> call = new ArrayList<>(List.of("demo", "--data", data.toString()));
-    call.addAll(List.of("--dir", directory.toString(), "--report", report.toString()));
-    call.addAll(List.of("--agents", "3", "--rounds", "20", "--partition", "iid"));
-    List<String> vectors = List.of("--add-modules=jdk.incubator.vector", "-XX:TieredStopAtLevel=4");
-    try (JavaProcess demo = Programs.coppice(temporary, call).jvm(vectors).start()) {
-      assertThat(demo.awaitExit()).as(demo.output()).isZero();
-    }
 
-    assertThat(directory.resolve("coppice.log")).content().contains("Kernels: Vector API");
+    CommandRun.output(
+        "demo",
+        "--data=" + data,
+        log,
+        "--report=" + report,
+        "--agents=3",
+        "--rounds=20",
+        "--partition=iid");
+
     JsonNode end = new ObjectMapper().readTree(report.toFile()).get("final");
     assertThat(end.get("accuracy").asDouble()).isGreaterThan(0.9);
-    CommandRun audit = CommandRun.of("audit", "verify", "--dir", directory.toString());
-    assertThat(audit.exitCode()).as(audit.toString()).isZero();
+    try (JavaProcess audit = Programs.coppice(temporary, List.of("audit", "verify", log)).start()) {
+      assertThat(audit.awaitExit()).as(audit.output()).isZero();
+    }
   }
 
   /** A shell script that runs with its own file system in this directory, {@code $0}. */
