@@ -39,6 +39,16 @@ final class InviteCommand extends Subcommand {
   @Option(names = "--withdraw")
   private boolean withdraw;
 
+  private final Path workingDirectory;
+
+  InviteCommand() {
+    this(Path.of(""));
+  }
+
+  InviteCommand(Path workingDirectory) {
+    this.workingDirectory = workingDirectory;
+  }
+
   @Override
   protected void execute() throws Exception {
     if (print && names.size() > 1) {
@@ -122,7 +132,7 @@ final class InviteCommand extends Subcommand {
     return print ? err : out;
   }
 
-  private static Path file(String name) {
-    return Path.of(name + ".invitation");
+  private Path file(String name) {
+    return workingDirectory.resolve(name + ".invitation");
   }
 }

@@ -21,7 +21,7 @@ import picocli.CommandLine;
 public final class CommandThread extends Process {
 
   /** The commands that can work in another directory than the JVM's. */
-  public static final Set<String> COMMANDS = Set.of("host", "join");
+  public static final Set<String> COMMANDS = Set.of("host", "invite", "join");
 
   private final Pipe keyboard = Pipe.open();
   private final OutputStream typed = Channels.newOutputStream(keyboard.sink());
@@ -45,9 +45,11 @@ public final class CommandThread extends Process {
       Reader in = Channels.newReader(source, UTF_8);
       CommandLine coppice = Coppice.newCommandLine(arguments);
       coppice.getCommandSpec().removeSubcommand("join");
+      coppice.getCommandSpec().removeSubcommand("invite");
       exitCode =
           coppice
               .addSubcommand(new JoinCommand(in, directory))
+              .addSubcommand(new InviteCommand(directory))
               .registerConverter(Path.class, directory::resolve)
               .setOut(out)
               .setErr(out)

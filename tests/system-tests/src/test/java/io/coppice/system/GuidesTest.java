@@ -53,14 +53,15 @@ class GuidesTest extends CoalitionStory {
       host = operator.type(guide.next("fl.example.org", address));
       host.await("Ctrl-C ends it");
       operator.shell(guide.next("invite"));
-      String join = guide.next("join");
       for (String name : List.of("clinic-c", "clinic-b", "clinic-a")) {
         reader = hospital(name, Map.of());
         write(
             reader.file("patients.csv"),
             head,
             rows.subList(150 * joins.size(), 150 * (joins.size() + 1)));
-        accept(name, join.replace("clinic-a", name));
+        Command join =
+            name.equals("clinic-a") ? typeJoin(guide) : startJoin(reader, "patients.csv");
+        join.answer("no", "yes", "yes"); // no noise, the same words, and consent
       }
       joins.values().forEach(partner -> partner.await("Ready."));
       reader.shell(guide.next("--write-schema"));
@@ -140,10 +141,10 @@ class GuidesTest extends CoalitionStory {
         .contains("tumours-4");
   }
 
-  private void accept(String name, String join) throws IOException {
-    Files.copy(operator.file(name + ".invitation"), reader.file(name + ".invitation"));
-    joins.put(reader, reader.type(join));
-    joins.get(reader).answer("no", "yes", "yes"); // no noise, the same words, and consent
+  private Command typeJoin(Guide guide) throws IOException {
+    Files.copy(operator.file("clinic-a.invitation"), reader.file("clinic-a.invitation"));
+    joins.put(reader, reader.type(guide.next("join")));
+    return joins.get(reader);
   }
 
   private void agree(String question) throws IOException {

@@ -17,14 +17,23 @@ import java.util.Map;
  * Somebody's machine: a directory with its own files, in which people type commands. Everything
  * that it runs ends with the test.
  *
- * <p>{@code host} and {@code join} run as threads of the test, unless the machine has an
- * environment of its own. With {@code -Dcoppice.processes}, all commands are processes.
+ * <p>{@code host}, {@code invite} and {@code join} run as threads of the test, unless the machine
+ * has an environment of its own. With {@code -Dcoppice.processes}, all commands are processes.
  */
 final class Machine implements AutoCloseable {
 
   /** Commands are too short for Java's optimising compiler, and to write an archive of classes. */
   private static final String JAVA_OPTIONS =
       String.join(" ", JavaProcess.QUICK_START) + " -XX:-AutoCreateSharedArchive";
+
+  /**
+   * Without the optimising compiler, a partner would need ten seconds more after each run. Like the
+   * tests' own JVM, it collects few profiles, and spends memory to save time.
+   */
+  private static final String PARTNER_OPTIONS =
+      JAVA_OPTIONS
+          + " -XX:TieredStopAtLevel=4 -XX:TrimNativeHeapInterval=0 -XX:-C1ProfileBranches -XX:-C1ProfileCalls"
+          + " -XX:-C1ProfileVirtualCalls -XX:-C1ProfileCheckcasts -XX:-C1ProfileInlinedCalls";
 
   private static final boolean ONLY_PROCESSES = System.getProperty("coppice.processes") != null;
 
@@ -83,9 +92,8 @@ final class Machine implements AutoCloseable {
     ProcessBuilder builder =
         new ProcessBuilder(program).directory(directory.toFile()).redirectErrorStream(true);
     builder.command().addAll(List.of(arguments));
-    // Without the optimising compiler, a partner needs ten seconds more after each run.
-    boolean needsCompiler = List.of(String.join(" ", arguments).split(" ")).contains("join");
-    builder.environment().put("COPPICE_JAVA_OPTS", needsCompiler ? "" : JAVA_OPTIONS);
+    boolean isPartner = List.of(String.join(" ", arguments).split(" ")).contains("join");
+    builder.environment().put("COPPICE_JAVA_OPTS", isPartner ? PARTNER_OPTIONS : JAVA_OPTIONS);
     builder.environment().put("PATH", coppice.getParent() + ":" + System.getenv("PATH"));
     builder.environment().putAll(environment);
     Command command = add(arguments, output -> builder.redirectOutput(output.toFile()).start());

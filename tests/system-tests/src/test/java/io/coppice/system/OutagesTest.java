@@ -77,7 +77,9 @@ class OutagesTest extends CoalitionStory {
     operator.run("invite", NAMES[0], NAMES[1], NAMES[2], NAMES[3], NAMES[4]);
     for (int site = 0; site < NAMES.length; site++) {
       Machine hospital = hospital(NAMES[site], Map.of());
-      hospital.useProcesses();
+      if (List.of("east", "west").contains(NAMES[site])) {
+        hospital.useProcesses();
+      }
       write(hospital.file("patients.csv"), HEAD, patients(site));
       join(hospital);
     }

@@ -51,8 +51,7 @@ class TwelveMonthsTest extends CoalitionStory {
     north = hospital("north");
     east = hospital("east");
     west = hospital("west");
-
-    south = hospital("south");
+    south = hospital("south", Map.of());
     rows = Files.readAllLines(PATIENTS);
     head = rows.removeFirst();
     Collections.shuffle(rows, new Random(1));
@@ -65,8 +64,11 @@ class TwelveMonthsTest extends CoalitionStory {
   }
 
   private Machine hospital(String name) throws IOException {
-    String way = "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
-    return hospital(name, Map.of("HTTPS_PROXY", way));
+    return hospital(name, Map.of("HTTPS_PROXY", proxyAddress()));
+  }
+
+  private String proxyAddress() {
+    return "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
   }
 
   @AfterEach
@@ -275,7 +277,7 @@ class TwelveMonthsTest extends CoalitionStory {
 
     joins.get(north).kill();
     start("--from last:dense-1");
-    join(south);
+    join(south, "patients.csv", "--proxy", proxyAddress());
     joins.get(south).await("Ready.");
     start("--from last:tumours-1");
     reboot(north);
