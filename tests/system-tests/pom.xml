@@ -104,6 +104,10 @@
   <profiles>
     <profile>
       <id>faults</id>
+      <properties>
+        <!-- With 3 GB, the last classes spent up to half of their time in full garbage collections. -->
+        <test.jvm.heap>6g</test.jvm.heap>
+      </properties>
       <build>
         <plugins>
           <!-- The registry of docker-compose.yml, for ApicurioTest.
