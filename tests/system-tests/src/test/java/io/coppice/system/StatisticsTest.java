@@ -7,11 +7,13 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** North does not measure cholesterol, and writes 0. The operator starts from its file. */
 @Tag("slow")
+@Order(3)
 class StatisticsTest extends CoalitionStory {
 
   private static final String HEAD = "patient_id,age,cholesterol,work,label";

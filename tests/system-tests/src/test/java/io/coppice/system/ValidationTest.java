@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A good and a bad month, which only the partners' held-out rows can tell apart. */
 @Tag("slow")
+@Order(3)
 class ValidationTest extends CoalitionStory {
 
   private static final String HEAD = "age,crp,label";
