@@ -105,7 +105,7 @@
     <profile>
       <id>faults</id>
       <properties>
-        <!-- With 3 GB, the last classes spent up to half of their time in full garbage collections. -->
+        <!-- Closed brokers stay on the heap. With 3 GB, the last classes spent up to half of their time in full collections. -->
         <test.jvm.heap>6g</test.jvm.heap>
       </properties>
       <build>
