@@ -72,7 +72,7 @@ class RestoredDiskTest extends CoalitionStory {
 
   @Test
   void noNameAndNoRoundCountsTwice() throws Exception {
-    List.of(operator, a).forEach(Machine::useProcesses);
+    List.of(operator, a, b, c).forEach(Machine::useProcesses);
     firstRun();
     joins.get(c).kill();
     start("--from stay-1 --run early");
