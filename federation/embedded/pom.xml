@@ -38,6 +38,12 @@
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-metadata</artifactId>
     </dependency>
+    <!-- The version that Kafka brings. -->
+    <dependency>
+      <groupId>com.yammer.metrics</groupId>
+      <artifactId>metrics-core</artifactId>
+      <version>2.2.0</version>
+    </dependency>
     <!-- Replaces log4j-core, which Kafka's server brings, and logs to our logger. -->
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
@@ -116,7 +122,7 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
-              <additionalClasspathElements>
+              <additionalClasspathElements combine.children="append">
                 <additionalClasspathElement>${project.build.directory}/confluent-serde</additionalClasspathElement>
               </additionalClasspathElements>
             </configuration>

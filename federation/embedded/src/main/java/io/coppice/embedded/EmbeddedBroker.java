@@ -1,5 +1,7 @@
 package io.coppice.embedded;
 
+import com.yammer.metrics.core.Gauge;
+import com.yammer.metrics.core.MetricsRegistry;
 import io.coppice.common.Failures;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -14,6 +16,7 @@ import java.util.function.IntConsumer;
 import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
 import org.apache.kafka.common.utils.Time;
+import org.apache.kafka.server.metrics.KafkaYammerMetrics;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -179,6 +182,7 @@ public final class EmbeddedBroker implements AutoCloseable {
     }
     running = false;
     if (stopServer()) {
+      server = null; // the caller may keep this object for long
       release();
     }
   }
@@ -212,6 +216,20 @@ public final class EmbeddedBroker implements AutoCloseable {
 
   private void release() {
     KafkaExits.remove(exitListener);
+    removeGauges();
     directory.close();
+  }
+
+  /**
+   * Kafka leaves gauges in a static registry, and they hold the whole broker (KAFKA-14433). They do
+   * not say whose they are, so other brokers of this process lose theirs, too. Only JMX reads them.
+   */
+  private static void removeGauges() {
+    MetricsRegistry registry = KafkaYammerMetrics.defaultRegistry();
+    for (var metric : registry.allMetrics().entrySet()) {
+      if (metric.getValue() instanceof Gauge) {
+        registry.removeMetric(metric.getKey());
+      }
+    }
   }
 }

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Await;
+import io.coppice.testing.Heap;
 import io.coppice.testing.JavaProcess;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -24,6 +26,7 @@ import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
 import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
 import org.apache.kafka.server.common.MetadataVersion;
+import org.assertj.core.util.introspection.FieldSupport;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,6 +54,20 @@ class EmbeddedBrokerTest {
       TestLog.write(broker.bootstrap(), "texts", List.of("ash"));
       assertThat(TestLog.read(broker.bootstrap(), "texts")).containsExactly("oak", "hazel", "ash");
     }
+  }
+
+  @Test
+  void aClosedBrokerIsCollected() throws Exception {
+    WeakReference<Object> config;
+    try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
+      TestLog.create(broker.bootstrap(), topic());
+      config =
+          new WeakReference<>(
+              FieldSupport.EXTRACTION.fieldValue("server.config", Object.class, broker));
+      assertThat(config.get()).isNotNull();
+    }
+
+    Heap.awaitCollected("the configuration that all parts of the broker hold", config);
   }
 
   @Test
