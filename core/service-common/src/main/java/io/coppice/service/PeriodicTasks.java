@@ -33,8 +33,8 @@ public final class PeriodicTasks implements AutoCloseable {
 
   /** Runs a task after each pause. */
   public void every(Duration pause, Runnable task) {
-    threads.add(
-        Thread.ofPlatform().name("periodic-task").daemon().start(() -> repeat(pause, task)));
+    Runnable loop = new ReleasingTask(() -> repeat(pause, task));
+    threads.add(Thread.ofPlatform().name("periodic-task").daemon().start(loop));
   }
 
   private void repeat(Duration pause, Runnable task) {

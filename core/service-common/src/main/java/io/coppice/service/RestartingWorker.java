@@ -62,7 +62,7 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
    */
   public RestartingWorker(
       String name, Supplier<RunContext> context, Supplier<W> attempts, Counter failures) {
-    this.thread = new Thread(this::supervise, name);
+    this.thread = new Thread(new ReleasingTask(this::supervise), name);
     this.context = context;
     this.attempts = attempts;
     this.failures = failures;

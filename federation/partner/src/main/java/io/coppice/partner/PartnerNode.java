@@ -61,6 +61,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -87,6 +88,7 @@ public final class PartnerNode implements AutoCloseable {
 
   private final PeriodicTasks tasks = new PeriodicTasks(this::complain);
   private final CountDownLatch ended = new CountDownLatch(1);
+  private final AtomicBoolean isReleased = new AtomicBoolean();
   private final PartnerHome home;
   private final Consumer<PartnerEvent> listener;
   private final LockFile lock;
@@ -295,9 +297,18 @@ public final class PartnerNode implements AutoCloseable {
                           "Partner %s is running already, in %s: stop it first.",
                           home.partner(), home.directory()));
       try {
-        return new PartnerNode(this, lock);
+        return open(lock, home.member(invitation, proxy));
       } catch (InterruptedException | RuntimeException e) {
         Failures.closeQuietly(lock, "the directory's lock");
+        throw e;
+      }
+    }
+
+    private PartnerNode open(LockFile lock, Membership member) throws InterruptedException {
+      try {
+        return new PartnerNode(this, lock, member);
+      } catch (InterruptedException | RuntimeException e) {
+        RelayTransport.release(member.cluster());
         throw e;
       }
     }
@@ -314,7 +325,7 @@ public final class PartnerNode implements AutoCloseable {
     return new Builder(Invitation.read(invitation), directory);
   }
 
-  private PartnerNode(Builder given, LockFile lock) throws InterruptedException {
+  private PartnerNode(Builder given, LockFile lock, Membership member) throws InterruptedException {
     this.lock = lock;
     home = given.home;
     listener = given.listener;
@@ -336,7 +347,6 @@ public final class PartnerNode implements AutoCloseable {
     consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
 
     Invitation invitation = given.invitation;
-    Membership member = home.member(invitation, given.proxy);
     connection = () -> home.connect(invitation, member);
     log = connect().sharingLedger();
     tellTerms(Set.of(), data);
@@ -534,13 +544,20 @@ public final class PartnerNode implements AutoCloseable {
     return hasEnded;
   }
 
-  /** Stops all work, and releases the directory. A later start resumes the unfinished runs. */
+  /**
+   * Stops all work, and releases the directory, threads and connections. A later start resumes the
+   * unfinished runs.
+   */
   @Override
   public void close() {
     tasks.close();
     agent.close();
     keeper.close();
     Failures.closeQuietly(detector, "the rollback detector");
+    // At a second call, the transport may belong to the next node in this directory.
+    if (!isReleased.getAndSet(true)) {
+      RelayTransport.release(log.cluster());
+    }
     Failures.closeQuietly(lock, "the directory's lock");
     ended.countDown();
   }

@@ -30,18 +30,20 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The shortest story: three partners train in a private run, and get its model. Among the quick
- * tests, it also loads the classes for cli/console/archive-classes.
+ * The shortest story: three partners train in a private run, and get its model. It also loads the
+ * classes for cli/console/archive-classes.
  */
+@Tag("slow")
 class FirstModelTest extends CoalitionStory {
 
-  private static final String HEAD = "age,crp,label";
+  static final String HEAD = "age,crp,label";
 
   /** The age gives the label, with a wide gap between the two groups. */
-  private static List<String> patients(int site) {
+  static List<String> patients(int site) {
     Random random = new Random(site);
     return IntStream.range(0, 120)
         .mapToObj(

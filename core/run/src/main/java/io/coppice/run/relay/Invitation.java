@@ -105,13 +105,15 @@ public record Invitation(
     String signature =
         Base64.getEncoder()
             .encodeToString(Signatures.sign(redeemed(address, line), secret).array());
+    RelayClient client = new RelayClient(member);
     try {
-      new RelayClient(member)
-          .tryAsStranger(
-              new RelayClient.Request(
-                  "POST", "/v1/partners", (line + "\n" + signature).getBytes(UTF_8)));
+      client.tryAsStranger(
+          new RelayClient.Request(
+              "POST", "/v1/partners", (line + "\n" + signature).getBytes(UTF_8)));
     } catch (RelayException e) {
       throw e.status() == RelayException.NO_ANSWER ? UserError.notYet(e, e.getMessage()) : e;
+    } finally {
+      client.disconnect();
     }
   }
 

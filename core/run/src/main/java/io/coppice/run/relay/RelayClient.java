@@ -115,7 +115,9 @@ public final class RelayClient {
   private final HttpClient.Builder builder =
       HttpClient.newBuilder().connectTimeout(CONNECTION).executor(Runnable::run);
 
-  private volatile HttpClient http;
+  /** Null until the next request. Guarded by {@link #builder}. */
+  private HttpClient http;
+
   private volatile long heard = System.nanoTime();
 
   /** Whether a request has lost its patience since the last answer. */
@@ -136,7 +138,7 @@ public final class RelayClient {
     this.proxy = Proxy.of(membership.proxy(), System.getenv(), membership.uri().getHost());
     proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
     try {
-      this.http = builder.sslContext(TrustedAuthorities.with(membership.certificate())).build();
+      builder.sslContext(TrustedAuthorities.with(membership.certificate()));
     } catch (GeneralSecurityException | IOException | IllegalArgumentException e) {
       throw new RelayException(
           0,
@@ -348,7 +350,7 @@ public final class RelayClient {
     proxy.flatMap(Proxy::credentials).ifPresent(c -> head.header("Proxy-Authorization", c));
     Arrival arrival = new Arrival();
     arrival.silentSince = System.nanoTime() + request.pause().toNanos();
-    HttpClient used = http;
+    HttpClient used = connected();
     Future<HttpResponse<Void>> coming = used.sendAsync(head.build(), arrival);
     IOException failure;
     try {
@@ -390,11 +392,30 @@ public final class RelayClient {
     }
   }
 
+  private HttpClient connected() {
+    synchronized (builder) {
+      if (http == null) {
+        http = builder.build();
+      }
+      return http;
+    }
+  }
+
+  /** Closes all connections, and ends their thread. A later request connects again. */
+  void disconnect() {
+    synchronized (builder) {
+      if (http != null) {
+        http.shutdownNow();
+        http = null;
+      }
+    }
+  }
+
   /** After a change of address all connections are dead, and each would cost another silence. */
   private void dropIdleConnections(HttpClient used) {
     synchronized (builder) {
       if (http == used) {
-        http = builder.build();
+        http = null;
         used.shutdown();
       }
     }

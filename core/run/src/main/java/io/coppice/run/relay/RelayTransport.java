@@ -59,6 +59,17 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return OPEN.computeIfAbsent(cluster, RelayTransport::new);
   }
 
+  /**
+   * Closes a member's connections, and forgets its login and listeners. Close its readers and
+   * writers first, because they would connect again.
+   */
+  public static void release(ClusterConfig cluster) {
+    RelayTransport transport = OPEN.remove(cluster);
+    if (transport != null) {
+      transport.client.disconnect();
+    }
+  }
+
   /** Named in {@code META-INF/services}. */
   public static final class Provider implements Transport.Relays {
     @Override
