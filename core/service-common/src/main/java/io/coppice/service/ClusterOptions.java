@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.KafkaException;
@@ -41,6 +42,9 @@ public final class ClusterOptions extends BrokerOptions {
 
   @Option(names = "--topic-prefix", paramLabel = "TEXT")
   private String topicPrefix;
+
+  /** A command may ensure its topics several times, and each check would open two clients. */
+  private volatile boolean isFormatChecked;
 
   /** A request to the brokers. */
   @FunctionalInterface
@@ -98,20 +102,32 @@ public final class ClusterOptions extends BrokerOptions {
       return EventLog.of(cluster);
     }
     String runs = cluster.name(Topic.RUNS);
-    if (!ask(admin -> admin.listTopics().names().get()).contains(runs)) {
+    Set<String> topics = topicNames();
+    if (!topics.contains(runs)) {
       throw UserError.notYet("There is no topic " + runs + " at " + brokers() + ".");
     }
-    checkFormat();
+    checkFormat(topics);
     return EventLog.of(cluster);
+  }
+
+  private Set<String> topicNames() throws InterruptedException {
+    return ask(admin -> admin.listTopics().names().get());
   }
 
   /** Refuses a log of another format, before any topic is created or any record is written. */
   private void checkFormat() throws InterruptedException {
+    if (!isFormatChecked) {
+      checkFormat(topicNames());
+    }
+  }
+
+  private void checkFormat(Set<String> topics) {
     ClusterConfig cluster = config();
     List<String> needed = List.of(cluster.name(Topic.RUNS), cluster.name(Topic.ROUNDS));
-    if (ask(admin -> admin.listTopics().names().get()).containsAll(needed)) {
+    if (topics.containsAll(needed)) {
       try {
         EventLog.of(cluster).checkFormat();
+        isFormatChecked = true;
       } catch (SchemaRegistry.UnreachableException e) {
         throw UserError.notYet(e, "%s.", e.getMessage());
       }

@@ -132,7 +132,9 @@ public record EventLog(
    */
   public void checkFormat() {
     Transport transport = Transport.of(cluster);
-    try (RecordSource source = transport.source()) {
+    Set<Integer> formats = new HashSet<>();
+    RecordSource source = transport.source();
+    try (LogReader reader = new LogReader(source, _ -> {})) {
       List<Place> ledger =
           IntStream.range(0, source.partitions(Topic.ROUNDS))
               .mapToObj(partition -> new Place(Topic.ROUNDS, partition))
@@ -140,10 +142,7 @@ public record EventLog(
       if (source.offsets(ledger, RecordSource.END).values().stream().allMatch(end -> end == 0)) {
         return;
       }
-    }
-    SchemaRegistry registry = transport.registry();
-    Set<Integer> formats = new HashSet<>();
-    try (LogReader reader = new LogReader(cluster)) {
+      SchemaRegistry registry = transport.registry();
       reader.followFromStart(Topic.RUNS);
       while (!formats.contains(LogFormat.CURRENT) && !reader.hasReachedEnd()) {
         for (Entry entry : reader.poll(POLL)) {
