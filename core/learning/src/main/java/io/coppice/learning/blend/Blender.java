@@ -16,7 +16,6 @@ import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.WeightDecay;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -39,6 +38,9 @@ public final class Blender {
 
   private static final List<Integer> STEPS = List.of(100, 400, 1600);
   private static final int BATCH = 32;
+
+  /** On fewer rows, a network that has begun to overfit rarely recovers with more steps. */
+  private static final int FEW_ROWS = 120;
 
   /** Steps between two changes of the learning rate. */
   private static final int STAGE = 10;
@@ -118,26 +120,17 @@ public final class Blender {
    */
   public Result fit(Dataset train, Dataset heldOut, Dataset all, Predicate<Blend> fits) {
     BoostedTrees trees = searchTrees(train, heldOut);
-    Dataset cached = train.cached();
-    List<float[]> networks = STEPS.stream().map(steps -> trainNetwork(cached, steps)).toList();
-    double[] truth = truth(heldOut);
-    List<double[]> trials = networks.stream().map(own -> answers(own, heldOut)).toList();
-    int best =
-        IntStream.range(0, trials.size())
-            .boxed()
-            .min(Comparator.comparingDouble(i -> error(truth, trials.get(i))))
-            .orElseThrow();
+    Candidate best = searchNetwork(train.cached(), heldOut);
     TreeBooster again = new TreeBooster(all, columns, outputs);
     for (int size = 1; size < trees.size(); size++) {
       pause.run();
       again.grow();
     }
-    Members trial = new Members(trees, networks.get(best));
-    Members onAll =
-        new Members(again.first(trees.size()), trainNetwork(all.cached(), STEPS.get(best)));
+    Members trial = new Members(trees, best.parameters);
+    Members onAll = new Members(again.first(trees.size()), trainNetwork(all.cached(), best.steps));
 
     Optional<double[]> ofCommon = Optional.of(answers(common.predictor(BATCH), heldOut));
-    Optional<double[]> ofNetwork = Optional.of(trials.get(best));
+    Optional<double[]> ofNetwork = Optional.of(best.answers);
     Optional<double[]> none = Optional.empty();
     Mix alone = weigh(heldOut, trees, trees.size(), ofNetwork, none);
     Mix together = weigh(heldOut, trees, trees.size(), ofNetwork, ofCommon);
@@ -212,6 +205,27 @@ public final class Blender {
       }
     }
     return booster.first(1 + best);
+  }
+
+  /** A trained network, with its answers and its error on held-out rows. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Candidate(int steps, float[] parameters, double[] answers, double error) {}
+
+  /** Trains a network for each number of {@link #STEPS}, with early stopping on small tables. */
+  private Candidate searchNetwork(Dataset train, Dataset heldOut) {
+    double[] truth = truth(heldOut);
+    Candidate best = null;
+    for (int steps : STEPS) {
+      float[] parameters = trainNetwork(train, steps);
+      double[] answers = answers(parameters, heldOut);
+      double error = error(truth, answers);
+      if (best == null || Double.compare(error, best.error) < 0) {
+        best = new Candidate(steps, parameters, answers, error);
+      } else if (train.size() < FEW_ROWS) {
+        break;
+      }
+    }
+    return best;
   }
 
   /** SGD with clipped gradients, weight decay, and a learning rate that falls to 0. */
