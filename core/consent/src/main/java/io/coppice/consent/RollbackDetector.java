@@ -34,6 +34,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.kafka.common.errors.SerializationException;
 import org.slf4j.Logger;
@@ -61,6 +62,7 @@ public final class RollbackDetector implements AutoCloseable {
   private final ConsentPolicy consent;
   private final Optional<RelayTransport> relay;
   private final RecordSource source;
+  private final Supplier<LogReader> readers;
   private final PeriodicTasks tasks;
   private final Consumer<Diagnostic> say;
 
@@ -89,16 +91,27 @@ public final class RollbackDetector implements AutoCloseable {
    */
   public RollbackDetector(
       ConsentPolicy consent, EventLog log, Consumer<Diagnostic> say, Runnable startOver) {
-    this.consent = consent;
-    this.home = consent.home().orElseThrow();
-    this.log = log;
-    this.say = say;
-    relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
-    source = Transport.of(log.cluster()).source();
-    tasks = new PeriodicTasks(failure -> say.accept(Diagnostic.info(failure)));
+    this(consent, log, Transport.of(log.cluster()).source(), log::follower, say);
     tasks.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
         one -> tasks.every(Duration.ofSeconds(1), () -> one.awaitNews(tasks::isClosed)));
+  }
+
+  /** Starts no threads: the caller alternates {@link #checkOffsets} and {@link #readLedger}. */
+  RollbackDetector(
+      ConsentPolicy consent,
+      EventLog log,
+      RecordSource source,
+      Supplier<LogReader> readers,
+      Consumer<Diagnostic> say) {
+    this.consent = consent;
+    this.home = consent.home().orElseThrow();
+    this.log = log;
+    this.source = source;
+    this.readers = readers;
+    this.say = say;
+    relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
+    tasks = new PeriodicTasks(failure -> say.accept(Diagnostic.info(failure)));
   }
 
   /**
@@ -137,38 +150,48 @@ public final class RollbackDetector implements AutoCloseable {
     long news =
         relay.map(RelayTransport::news).orElse(System.nanoTime() / BROKERS_CHECKED.toNanos());
     List<?> now = List.of(news, home.sets());
-    boolean hasNews = !now.equals(lookedAt);
-    if (hasNews && wasRolledBack() && reader != null) {
-      say.accept(
-          Diagnostic.info(
-              "The operator's log was rolled back, as after a restored backup. Reading it again."));
-      reader.close();
-      reader = null;
-    }
-    if (reader == null) {
-      begin();
-    }
-    if (hasNews) {
+    if (!now.equals(lookedAt)) {
+      checkOffsets();
       relay.ifPresent(one -> consent.noteDepartures(one, log));
     }
     lookedAt = now;
     for (long end = System.nanoTime() + LOOK.toNanos();
         System.nanoTime() < end && !tasks.isClosed(); ) {
-      if (!isCompared && reader.hasReachedEnd()) {
-        tellOwner();
-        save();
-        relay.ifPresent(one -> one.tellLost(lost));
-        isCompared = true;
-        startOver.run();
-      }
-      List<LogReader.Entry> entries = reader.poll(LOOK);
-      entries.forEach(this::take);
-      if (isCompared && !entries.isEmpty()) {
-        // The log may be rolled back before the next look. Whole seconds keep the requests few.
-        var least = offsets.computeIfAbsent((newestTime / 1000 + 1) * 1000, _ -> new HashMap<>());
-        entries.forEach(entry -> least.merge(Place.of(entry), entry.offset() + 1, Math::max));
-        save();
-      }
+      readLedger(startOver);
+    }
+  }
+
+  /** Returns to the start of the ledger if the log's offsets have fallen since the last call. */
+  void checkOffsets() {
+    if (wasRolledBack() && reader != null) {
+      say.accept(
+          Diagnostic.info(
+              "The operator's log was rolled back, as after a restored backup. Reading it again."));
+      reader.close();
+      reader = null;
+      begin(); // at once, so that nobody reads the old ledger from memory
+    }
+  }
+
+  /** Polls the ledger once. When it first finds itself at the end, it reports the lost runs. */
+  void readLedger(Runnable startOver) {
+    if (reader == null) {
+      begin();
+    }
+    if (!isCompared && reader.hasReachedEnd()) {
+      tellOwner();
+      save();
+      relay.ifPresent(one -> one.tellLost(lost));
+      isCompared = true;
+      startOver.run();
+    }
+    List<LogReader.Entry> entries = reader.poll(LOOK);
+    entries.forEach(this::take);
+    if (isCompared && !entries.isEmpty()) {
+      // The log may be rolled back before the next look. Whole seconds keep the requests few.
+      var least = offsets.computeIfAbsent((newestTime / 1000 + 1) * 1000, _ -> new HashMap<>());
+      entries.forEach(entry -> least.merge(Place.of(entry), entry.offset() + 1, Math::max));
+      save();
     }
   }
 
@@ -206,7 +229,7 @@ public final class RollbackDetector implements AutoCloseable {
     }
     lost.addAll(seals.keySet());
     log.ledger().ifPresent(SharedLedger::forget); // the seals must be in the log, not in memory
-    LogReader fresh = log.follower();
+    LogReader fresh = readers.get();
     fresh.followFromStart(Topic.ROUNDS);
     reader = fresh;
   }

@@ -67,7 +67,12 @@ public final class LogReader implements AutoCloseable {
     this(Transport.of(cluster).source(runId), _ -> {});
   }
 
-  LogReader(RecordSource source, Consumer<Entry> observer) {
+  /**
+   * Reads from a source, and closes it at the end.
+   *
+   * @param observer sees every record that {@link #poll} returns
+   */
+  public LogReader(RecordSource source, Consumer<Entry> observer) {
     this.source = source;
     this.observer = observer;
   }
