@@ -85,6 +85,26 @@ class LargeRoundTest {
   }
 
   @Test
+  void rejectsTheCheckedSignatureOfAnotherSubmission() {
+    TestUpdate genuine = update("a1", "a1");
+    TestUpdate forged = driver.update(RUN, "a1", 0, 20, AggregatorDriver.values("b"));
+    forged.submission.setSignature(genuine.submission.getSignature());
+    forged.shards.forEach(shard -> shard.setSigned(null));
+    driver.sendShards(genuine);
+    driver.submit(forged);
+
+    assertThat(driver.rejections()).containsExactly(RejectReason.BAD_SIGNATURE);
+  }
+
+  @Test
+  void rejectsAWrongSignatureAlthoughTheShardsHaveTheRightOne() {
+    driver.sendShards(update("a1", "a1"));
+    driver.sendSubmission(update("a1", "a2"));
+
+    assertThat(driver.rejections()).containsExactly(RejectReason.BAD_SIGNATURE);
+  }
+
+  @Test
   void forgeriesDoNotDisplaceASubmissionThatWaits() {
     TestUpdate genuine = update("a1", "a1");
     driver.sendSubmission(update("a1", "a2"));
