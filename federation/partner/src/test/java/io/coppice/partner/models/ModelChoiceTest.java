@@ -400,6 +400,16 @@ class ModelChoiceTest {
     assertThat(told.getLast()).contains("shift its probabilities");
   }
 
+  @Test
+  void aModelThatFailedValidationIsHeldBack() throws IOException {
+    offer(model("s1", 100));
+    ModelCard failed = model("s2", 100);
+    failed.json().put("failedValidation", true);
+
+    assertThat(offer(failed)).isEqualTo("s1");
+    assertThat(told.getLast()).contains("has failed the partners' validation");
+  }
+
   /** Every tenth row costs 1,000.5, and the others nearly nothing. The mean is 100. */
   private void useCosts() {
     labels = x -> String.valueOf((x % 10 == 0 ? 1000.5 : 0) + x / 1000.0);
