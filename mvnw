@@ -32,6 +32,8 @@
 # Coppice: find a JDK 25 even where the default java is older, or offer to download one.
 coppice_root=$(dirname "$0")
 . "$coppice_root/.mvn/find-jdk.sh"
+# Coppice: the README's test command prints a summary. With any further argument, Maven prints everything.
+[ "$*" != verify ] || exec "$coppice_root/.mvn/brief" verify
 
 set -euf
 [ "${MVNW_VERBOSE-}" != debug ] || set -x

@@ -433,10 +433,7 @@ public final class RecordMutator {
       case BYTES -> ByteBuffer.wrap(new byte[random.nextInt(64)]);
       case ENUM -> symbol(schema);
       case ARRAY -> new ArrayList<>(List.of(any(schema.getElementType())));
-      case RECORD ->
-          RandomRecords.of(
-              SpecificData.get().getClass(schema).asSubclass(SpecificRecord.class),
-              random.nextLong());
+      case RECORD -> RandomRecords.of(schema, random.nextLong());
       default -> throw new AssertionError(schema);
     };
   }

@@ -331,7 +331,7 @@ public final class Continuation {
         new Overrides()
             .with(EPSILON, null)
             .with(ROUNDS, rounds)
-            .with(LEARNING_RATE, (double) run.learningRate(next))
+            .with(LEARNING_RATE, run.learningRate(next))
             .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
     if (run.usesValidation()) {
       return rest;

@@ -37,7 +37,7 @@ public record Explanation(
 
   private static final ObjectMapper JSON =
       new ObjectMapper()
-          .setSerializationInclusion(JsonInclude.Include.NON_NULL)
+          .setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL)
           .registerModule(
               new SimpleModule().addSerializer(Instant.class, ToStringSerializer.instance));
 
