@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Waits for conditions in tests. All share one limit, which is far longer than a busy machine
@@ -17,7 +18,7 @@ import java.util.function.Supplier;
  */
 public final class Await {
 
-  public static final Duration LIMIT = Duration.ofMinutes(8);
+  public static final Duration LIMIT = Duration.ofMinutes(4);
 
   /** A pause is a tenth of the time waited so far: looking often would slow down a long wait. */
   private static final long SHORTEST_PAUSE_MILLIS = 40;
@@ -37,12 +38,26 @@ public final class Await {
     while (!condition.getAsBoolean()) {
       long waited = Duration.ofNanos(System.nanoTime() - start).toMillis();
       if (waited > LIMIT.toMillis()) {
-        throw new AssertionError(
+        throw withThreads(
             "Waited %d s in vain until %s. The last output was:%n%s"
                 .formatted(LIMIT.toSeconds(), what, lastWords.get()));
       }
       pause(Duration.ofMillis(Math.clamp(waited / 10, SHORTEST_PAUSE_MILLIS, MAX_PAUSE_MILLIS)));
     }
+  }
+
+  /** A failure that shows where each thread is that runs Coppice's code. */
+  private static AssertionError withThreads(String message) {
+    AssertionError failure = new AssertionError(message);
+    for (var thread : Thread.getAllStackTraces().entrySet()) {
+      StackTraceElement[] stack = thread.getValue();
+      if (Stream.of(stack).anyMatch(frame -> frame.getClassName().startsWith("io.coppice."))) {
+        Throwable place = new Throwable("thread " + thread.getKey().getName());
+        place.setStackTrace(stack);
+        failure.addSuppressed(place);
+      }
+    }
+    return failure;
   }
 
   /**
