@@ -97,9 +97,12 @@
     <protobuf.version>4.32.1</protobuf.version>
     <axe.version>4.11.3</axe.version>
 
-    <!-- Tests tagged "slow" run in the profile "faults" only. -->
-    <tests.run/>
-    <tests.leave-out>slow</tests.leave-out>
+    <!-- The tags of the expensive tests; .ci/run reads this line. A test with none of them, and without "slow", is quick. -->
+    <tests.groups>crashes|guides|learning|modes|platform|restores|search|variants|year</tests.groups>
+    <tags/>
+    <tests.leave-out>slow|${tests.groups}</tests.leave-out>
+    <!-- Seconds after which a single test counts as hung. Await gives up sooner, and says more. -->
+    <coppice.timeout>300</coppice.timeout>
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <test.jvm.heap>3g</test.jvm.heap>
     <!-- Large pages save about a tenth of the CPU time; only Linux has them.
@@ -620,7 +623,7 @@
           <parameters>true</parameters>
           <showWarnings>true</showWarnings>
           <compilerArgs>
-            <arg>-Xlint:all,-processing,-serial,-classfile,-options,-this-escape</arg>
+            <arg>-Xlint:all,-processing,-serial,-classfile,-options,-this-escape,-try</arg>
             <arg>--add-modules</arg>
             <arg>jdk.incubator.vector</arg>
             <!-- Otherwise each program links its concatenations at run time, which slows its start. -->
@@ -635,8 +638,15 @@
         <version>3.5.6</version>
         <configuration>
           <argLine>${test.jvm.args} ${test.jvm.compiler}</argLine>
-          <groups>${tests.run}</groups>
+          <groups>${tags}</groups>
           <excludedGroups>${tests.leave-out}</excludedGroups>
+          <!-- The watchdog, the report of skipped tests and the seed of properties. JUnit finds them as services. -->
+          <additionalClasspathElements>
+            <additionalClasspathElement>${maven.multiModuleProjectDirectory}/core/common/target/test-classes</additionalClasspathElement>
+          </additionalClasspathElements>
+          <systemPropertyVariables>
+            <coppice.timeout>${coppice.timeout}</coppice.timeout>
+          </systemPropertyVariables>
           <trimStackTrace>false</trimStackTrace>
           <!-- Brokers that tests kill complain a lot. Their output is in target/surefire-reports. -->
           <redirectTestOutputToFile>${maven.test.redirectTestOutputToFile}</redirectTestOutputToFile>
@@ -887,12 +897,27 @@
       </build>
     </profile>
 
-    <!-- Runs only the slow tests: faults of real processes, thousands of mutants, whole comparisons. -->
+    <!-- -Dtags runs the tests that match one of JUnit's tag expressions, instead of the quick ones. -->
     <profile>
-      <id>faults</id>
+      <id>tagged-tests</id>
+      <activation>
+        <property><name>tags</name></property>
+      </activation>
       <properties>
-        <tests.run>slow</tests.run>
         <tests.leave-out/>
+        <coppice.timeout>600</coppice.timeout>
+        <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
+      </properties>
+    </profile>
+    <!-- -Dtest runs a test whatever its tags are. -->
+    <profile>
+      <id>named-tests</id>
+      <activation>
+        <property><name>test</name></property>
+      </activation>
+      <properties>
+        <tests.leave-out/>
+        <coppice.timeout>600</coppice.timeout>
         <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
       </properties>
     </profile>

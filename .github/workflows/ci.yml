@@ -6,6 +6,10 @@ on:
   pull_request:
   workflow_call:
     inputs:
+      group:
+        description: The argument of .ci/run, such as "all"
+        type: string
+        default: ""
       properties:
         description: More options for Maven
         type: string
@@ -18,7 +22,7 @@ concurrency:
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ inputs.group && 300 || 60 }}
     # .ci/run installs Debian's packages as root. Tests kill processes, and only an init removes their remains.
     container:
       image: debian:12
@@ -40,9 +44,11 @@ jobs:
           restore-keys: maven-
       - uses: azure/setup-helm@v4
       - run: deploy/release/check
-      - run: .ci/run
+      - run: .ci/run ${{ inputs.group }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: test-reports
-          path: "**/target/surefire-reports"
+          path: |
+            target/maven.log
+            **/target/surefire-reports

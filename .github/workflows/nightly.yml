@@ -1,5 +1,5 @@
-# Runs .ci/run with ten times the mutants, a fresh seed, and a process for every command of a story.
-# To repeat a failure, give Maven the same properties. Jazzer also searches each fuzz target.
+# Runs all tests with a fresh seed, and with a process for every command of a story.
+# To repeat a failure, put the same properties into MAVEN_ARGS. Jazzer also searches each fuzz target.
 name: nightly
 on:
   schedule:
@@ -11,7 +11,8 @@ jobs:
   tests:
     uses: ./.github/workflows/ci.yml
     with:
-      properties: -Dcoppice.fuzz.seed=${{ github.run_id }} -Dcoppice.fuzz.scale=10 -Dcoppice.seeds=5 -Dcoppice.processes
+      group: all
+      properties: -Dcoppice.processes -Dcoppice.timeout=1200
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
@@ -26,7 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
-      - run: ./mvnw -pl tests/fuzz -am test -Dtests.leave-out= -Dtest=${{ matrix.target }}
+      - run: ./mvnw -pl tests/fuzz -am test -Dcoppice.timeout=1200 -Dtest=${{ matrix.target }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

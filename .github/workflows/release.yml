@@ -15,6 +15,7 @@ jobs:
   tests:
     needs: check
     uses: ./.github/workflows/ci.yml
+    with: {group: all}
 
   archives:
     needs: check

@@ -13,10 +13,6 @@
   <name>Coppice: data</name>
   <description>Tables, images and arrays: reading, preprocessing and statistics.</description>
 
-  <properties>
-    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -13,10 +13,6 @@
   <name>Coppice: pruning</name>
   <description>PruneFL and its relatives: which weights and units to keep.</description>
 
-  <properties>
-    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -13,10 +13,6 @@
   <name>Coppice: partner</name>
   <description>A partner of a coalition as a library: agent, keeper, consent and models.</description>
 
-  <properties>
-    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>

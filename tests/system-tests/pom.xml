@@ -85,6 +85,9 @@
           <!-- Partners collect garbage to keep their own process small; here that would halt all tests.
                The list of classes is for cli/console/archive-classes. -->
           <argLine>${test.jvm.args} ${test.jvm.compiler} -Xms2g -XX:+DisableExplicitGC -XX:DumpLoadedClassList=target/loaded-classes.txt</argLine>
+          <additionalClasspathElements combine.children="append">
+            <additionalClasspathElement>${maven.multiModuleProjectDirectory}/federation/embedded/target/confluent-serde</additionalClasspathElement>
+          </additionalClasspathElements>
           <!-- These tests wait a lot, so several classes run at once. They share a JVM, which loads and compiles Kafka only once. -->
           <properties>
             <configurationParameters>
@@ -103,11 +106,10 @@
 
   <profiles>
     <profile>
-      <id>faults</id>
-      <properties>
-        <!-- Closed brokers stay on the heap. With 3 GB, the last classes spent up to half of their time in full collections. -->
-        <test.jvm.heap>6g</test.jvm.heap>
-      </properties>
+      <id>tagged-tests</id>
+      <activation>
+        <property><name>tags</name></property>
+      </activation>
       <build>
         <plugins>
           <!-- The registry of docker-compose.yml, for ApicurioTest.
@@ -130,15 +132,6 @@
                 </configuration>
               </execution>
             </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-surefire-plugin</artifactId>
-            <configuration>
-              <additionalClasspathElements>
-                <additionalClasspathElement>${maven.multiModuleProjectDirectory}/federation/embedded/target/confluent-serde</additionalClasspathElement>
-              </additionalClasspathElements>
-            </configuration>
           </plugin>
         </plugins>
       </build>

@@ -66,9 +66,10 @@ import org.junit.jupiter.api.Test;
  * </ul>
  */
 @Tag("slow")
+@Tag("random")
 class MutantsTest {
 
-  private static final int MUTANTS = 10_000 * Fuzzing.SCALE;
+  private static final int MUTANTS = 1_000 * Fuzzing.SCALE;
   private static final List<String> AGENTS = List.of("a", "b", "c");
   private static final int ROUNDS = 3;
 

@@ -17,6 +17,7 @@ import org.apache.avro.Schema;
 import org.apache.kafka.common.errors.SerializationException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -66,6 +67,7 @@ class ConfluentSchemaRegistryTest {
   }
 
   @Test
+  @Tag("slow")
   void repeatsARequestThatGetsNoAnswer() {
     body = "{\"error_code\": 40403, \"message\": \"Schema 7 not found\"}";
     server.createContext("/schemas", _ -> server.removeContext("/schemas"));

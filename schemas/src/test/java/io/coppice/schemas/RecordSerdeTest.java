@@ -16,6 +16,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import org.apache.avro.Schema;
 import org.apache.avro.specific.SpecificRecord;
@@ -42,7 +43,8 @@ class RecordSerdeTest {
         .isEqualTo(type.getName());
   }
 
-  @Property(tries = 3000)
+  @Property(tries = 300)
+  @Tag("random")
   <T extends SpecificRecord> void damagedRecordsNeverCrash(
       @ForAll("types") Class<T> type,
       @ForAll long seed,

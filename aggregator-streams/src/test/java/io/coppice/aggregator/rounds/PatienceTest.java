@@ -146,7 +146,7 @@ class PatienceTest {
 
   @ParameterizedTest(name = "outages of {0} minutes on average")
   @ValueSource(ints = {30, 480})
-  @Tag("slow")
+  @Tag("variants")
   void tenPartnersWhoAreAwayATenthOfTheTime(int outage) {
     int trials = Integer.getInteger("coppice.trials", 20);
     double patient = new Coalition(10).slowdown(outage, trials);

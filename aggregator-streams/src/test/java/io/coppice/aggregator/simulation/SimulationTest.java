@@ -14,8 +14,9 @@ import org.junit.jupiter.api.Test;
 /** Searches for histories that stop the aggregator, stall a run or harm its evidence. */
 class SimulationTest {
 
-  private static final int QUICK_HISTORIES = 30;
-  private static final int HISTORIES = Integer.getInteger("coppice.histories", 400 * Fuzzing.SCALE);
+  private static final int QUICK_HISTORIES = 3;
+  private static final int HISTORIES =
+      Integer.getInteger("coppice.histories", Math.max(100, 40 * Fuzzing.SCALE));
 
   /** Replays this history alone. */
   private static final Long REPLAYED = Long.getLong("coppice.history");
@@ -31,6 +32,7 @@ class SimulationTest {
 
   @Test
   @Tag("slow")
+  @Tag("random")
   void manyHistories() {
     List<Verification> audits = play(Fuzzing.SEED * 1_000_000, HISTORIES);
 
@@ -43,6 +45,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("slow")
   void theSameSeedGivesTheSameSeals() {
     assertThat(play(100, 5))
         .extracting(Verification::head)

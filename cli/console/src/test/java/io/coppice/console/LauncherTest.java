@@ -23,6 +23,7 @@ import java.util.concurrent.Phaser;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The scripts that find, download and start Java. Their clone asks for a JDK 99, which no machine
  * has. A local server offers one whose {@code java} prints its arguments.
  */
+@Tag("slow")
 class LauncherTest {
 
   private static final String AGREE = "COPPICE_DOWNLOAD_JDK=yes ";

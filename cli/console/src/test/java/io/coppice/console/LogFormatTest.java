@@ -8,11 +8,13 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** What stands on a service's standard output, by the environment that it is started with. */
+@Tag("slow")
 class LogFormatTest {
 
   /** Logs a line outside of any run, then one in a run, a round, for an agent. */

@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tables with labels, sites and values that are easy to misread. All rows are made up. */
+@Tag("slow")
 class OddTablesTest {
 
   @TempDir private Path directory;
@@ -390,7 +391,7 @@ class OddTablesTest {
 
   /** Both tables have the same number of cells. Quadratic work would take 50 times as long. */
   @Test
-  @Tag("slow")
+  @Tag("variants")
   void aWideTableTakesAboutAsLongAsATallOne() throws IOException {
     long tall = cpuTime(20, 20_000);
     assertThat(cpuTime(1000, 400)).isLessThan(5 * tall);

@@ -22,9 +22,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The console uses all modules of the product, so this test sees them all. */
+@Tag("slow")
 class PackagesTest {
 
   private static final JavaClasses PRODUCT =

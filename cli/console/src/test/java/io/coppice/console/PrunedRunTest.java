@@ -24,17 +24,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What the user of a private run gets without any option about pruning or rounds. */
-@Tag("slow")
-@Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("learning")
 class PrunedRunTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();

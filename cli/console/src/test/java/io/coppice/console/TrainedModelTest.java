@@ -16,15 +16,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The README's demo trains a network, which then learns on from changed data. */
-@Tag("slow")
-@Timeout(value = 30, unit = TimeUnit.MINUTES)
+@Tag("learning")
 class TrainedModelTest {
 
   private static final int ROUNDS = 15;

@@ -51,13 +51,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("slow")
-@Timeout(300) // a live source is retried for ever
+@Tag("platform")
 class VideoPredictionTest {
   private static final DataSpec COLOURS = DataSpec.ofClasses(List.of("red", "green", "blue"));
 

@@ -13,6 +13,7 @@ import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Fuzzing;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.time.LocalDate;
@@ -61,7 +62,7 @@ class ConsentSimulationTest {
   @ParameterizedTest(name = "the owner can be asked: {0}")
   @ValueSource(booleans = {true, false})
   void noHistoryBreaksAnInvariant(boolean canAsk) {
-    for (int seed = 0; seed < HISTORIES; seed++) {
+    for (long seed = Fuzzing.SEED; seed < Fuzzing.SEED + HISTORIES; seed++) {
       History history = new History(seed, canAsk);
       for (int step = 0; step < STEPS; step++) {
         assertThatCode(history::step).as("seed %d, step %d", seed, step).doesNotThrowAnyException();
@@ -124,7 +125,7 @@ class ConsentSimulationTest {
     private final Map<List<?>, Map<String, KeeperKeys>> blindedFor = new HashMap<>();
     private final Set<BitSet> summed = new HashSet<>();
 
-    History(int seed, boolean canAsk) {
+    History(long seed, boolean canAsk) {
       this.random = new Random(SplitMix64.seed(seed));
       this.canAsk = canAsk;
       List.of("a", "b", "c", "d").forEach(this::invite);

@@ -229,6 +229,7 @@ class DifferencingGuardTest {
    * for rounding.
    */
   @Test
+  @Tag("slow")
   void differenceOfSumsShowsANewDigitNoBetterThanAStranger() {
     Dataset digits = Datasets.open(Repository.file("data/mnist"), Split.TEST);
     Dataset before = use(digits.subset(IntStream.range(0, 300).toArray()));

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The budget of each person, checked against the test's own books. */
+@Tag("slow")
 class PersonBudgetsTest {
 
   private static final String QUARTER = "privacy.epsilon=3.5";
@@ -96,7 +97,6 @@ class PersonBudgetsTest {
   }
 
   @Test
-  @Tag("slow")
   void twelveMonthsNeedNoAnswerAndExceedNobodysBudget() throws IOException {
     for (int month = 0; month <= 12; month++) {
       boolean isAway = month >= 2 && month < 9; // person 7 is erased, and comes back

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -93,6 +94,7 @@ class RunConsentTest {
         "pruning.policy=prunefl",
         "encoding.bits=0"
       })
+  @Tag("slow")
   void onlyTheDefaultsNeedNoQuestion(String text) {
     clinic.home.rememberNoise(false);
     String[] settings = text.split(" ");

@@ -81,6 +81,7 @@ class NetworkTest {
 
   /** Only a layer of this size infers with ND4J. */
   @Example
+  @net.jqwik.api.Tag("slow")
   void wideLinearLayerMatchesTheReference() {
     LayerStack stack =
         new LayerStack(
@@ -449,6 +450,7 @@ class NetworkTest {
    * rounds are interrupted.
    */
   @Test
+  @Tag("slow")
   void networkIsReusedAcrossRounds() {
     Architecture architecture = new Architecture("lenet5", 1, 12, 12, 3);
     LayerStack stack = architecture.stack();
@@ -518,6 +520,7 @@ class NetworkTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"lenet5", "mlp", "conv4", "dscnn"})
+  @Tag("slow")
   void everyNamedNetworkMatchesTheReference(String name) {
     Architecture architecture = TestNetworks.of(name, 1, 36, 36, 10);
     float[] parameters = InitialParameters.of(architecture, 3);

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.engine.kernels.Kernels;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
 @Isolated("A warm-up changes the last bits of every network in this JVM.")
+@Tag("slow")
 class WarmUpTest {
 
   @Test

@@ -41,6 +41,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -133,6 +134,7 @@ class ModelTest {
 
   /** The class path has no Kafka. */
   @Test
+  @Tag("slow")
   void theExampleServesImages() throws Exception {
     Path example = Repository.file("examples/library/src/main/java/clinic/ImageService.java");
     Process service =

@@ -18,10 +18,12 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Red boxes move over grey tiles, at 10 frames per second. */
+@Tag("slow")
 class ObjectTrackerTest {
 
   private static final int WIDTH = 160;

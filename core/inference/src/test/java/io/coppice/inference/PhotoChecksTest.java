@@ -24,10 +24,12 @@ import java.util.Random;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The model knows stripes across and rising ones. */
+@Tag("slow")
 class PhotoChecksTest {
 
   private static final Architecture NETWORK = Gratings.network(2);

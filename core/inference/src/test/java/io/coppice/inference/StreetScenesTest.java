@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Each object gives one pair of events. Places are in a picture of 160 x 90; times in seconds. */
-@Tag("slow")
+@Tag("learning")
 class StreetScenesTest {
 
   private static final int RED = 0xd02020;

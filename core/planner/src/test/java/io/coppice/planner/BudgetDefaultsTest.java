@@ -168,7 +168,7 @@ class BudgetDefaultsTest {
         : String.join(" ", PrivacyGuarantee.of(series.getFirst(), () -> series).ofModel());
   }
 
-  @Tag("slow")
+  @Tag("variants")
   @ParameterizedTest
   @ValueSource(
       strings = {

@@ -34,6 +34,7 @@ import java.util.OptionalDouble;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -81,6 +82,7 @@ class ContinuationTest {
         "model.file=src/test/resources/gru.npz model.network=mlp pruning.policy=none",
         "model.file=../learning/src/test/resources/onnx/nhwc_input.onnx pruning.policy=none training.learning-rate=0.05"
       })
+  @Tag("slow")
   void twelfthRunIsDefinedLikeTheFirst(String settings) {
     TrainingRun first = first(settings);
     ModelDefinition second = next("").getModel();

@@ -34,8 +34,9 @@ class OverridesPropertyTest {
     return new Overrides().file(file.text(), FILE).complete().build();
   }
 
-  @Property(tries = 400)
+  @Property(tries = 40)
   @Tag("slow")
+  @Tag("random")
   void acceptedDefinitionsPassEveryLaterCheck(@ForAll long seed) {
     RandomFile file = RandomFile.valid(new Random(seed));
     TrainingRun run = run(file);

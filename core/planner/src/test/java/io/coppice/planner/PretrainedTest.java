@@ -40,11 +40,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@Tag("slow")
 class PretrainedTest {
 
   private static final Path RESNET =
@@ -71,7 +73,9 @@ class PretrainedTest {
   private static Overrides mobileNet(int classes) {
     CachedFile makers =
         new CachedFile(MobileNet.LONG.address(), MobileNet.LONG.sha256(), System.getenv());
-    assumeTrue(makers.readCopy(makers.path()).isPresent());
+    assumeTrue(
+        makers.readCopy(makers.path()).isPresent(),
+        "It needs " + makers.path() + ", and tests download nothing.");
     return new Overrides().set("model.file=" + makers.path()).set("model.classes=" + classes);
   }
 

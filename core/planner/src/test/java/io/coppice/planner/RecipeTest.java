@@ -18,6 +18,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -53,6 +54,7 @@ class RecipeTest {
 
   @ParameterizedTest
   @CsvSource({"2, ''", "3, ''", "8, ''", "12, ''", "400, predict: number", "2, window: 4"})
+  @Tag("slow")
   void theDefaultsForATableOfAnySizeAreNone(int labels, String options, @TempDir Path directory)
       throws IOException {
     Files.writeString(directory.resolve("data.yaml"), options);

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Trains on made-up tables, with the definition that Coppice proposes. */
-@Tag("slow")
+@Tag("modes")
 class TableTrainingTest {
   private final Random random = new Random(1);
   @TempDir private Path directory;

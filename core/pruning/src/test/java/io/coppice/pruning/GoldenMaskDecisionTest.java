@@ -19,6 +19,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.OptionalDouble;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -62,6 +63,7 @@ class GoldenMaskDecisionTest {
   }
 
   @Test
+  @Tag("slow")
   void fullSizeConv2MatchesTheAuthorsCode() throws Exception {
     JsonNode json = resource("o11_conv2_full_generated");
     ParameterLayout.Builder builder = ParameterLayout.builder();

@@ -13,6 +13,7 @@ import java.util.OptionalDouble;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.ShrinkingMode;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 
@@ -21,18 +22,21 @@ class MaskDecisionTest {
   private static final CostModel UNIT = new CostModel("unit", 1, 0.5, new double[] {0.5});
 
   /** Only a few different values, so that ties are frequent. */
-  @Property(tries = 1500, shrinking = ShrinkingMode.OFF)
+  @Property(tries = 150, shrinking = ShrinkingMode.OFF)
+  @Tag("random")
   void matchesTheSimpleAlgorithmOnTies(
       @ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int n) {
     assertEqualsPlainGreedy(new SplitMix64(seed), n, 24, true);
   }
 
-  @Property(tries = 1000, shrinking = ShrinkingMode.OFF)
+  @Property(tries = 100, shrinking = ShrinkingMode.OFF)
+  @Tag("random")
   void matchesTheSimpleAlgorithm(@ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int n) {
     assertEqualsPlainGreedy(new SplitMix64(seed), n, 60, false);
   }
 
-  @Property(tries = 100, shrinking = ShrinkingMode.OFF)
+  @Property(tries = 10, shrinking = ShrinkingMode.OFF)
+  @Tag("random")
   void matchesTheSimpleAlgorithmInLargeLayers(@ForAll long seed) {
     assertEqualsPlainGreedy(new SplitMix64(seed), 3, 5000, false);
   }

@@ -10,6 +10,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.MDC;
@@ -77,6 +78,7 @@ class RestartingWorkerTest {
   }
 
   @Test
+  @Tag("slow")
   void repeatedFailuresPauseLongerAndStayAFaultUntilThereIsProgress() throws Exception {
     List<Long> starts = new CopyOnWriteArrayList<>();
     try (var restarting =

@@ -14,11 +14,13 @@ import org.apache.kafka.common.serialization.Deserializer;
 import org.apache.kafka.common.serialization.Serializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Uses our serde and Confluent's own with the registry. */
+@Tag("slow")
 class SerdeOverRegistryTest {
 
   private static final String CONFLUENT = "io.confluent.kafka.serializers.";

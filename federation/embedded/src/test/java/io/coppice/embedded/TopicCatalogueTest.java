@@ -33,10 +33,12 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.server.policy.CreateTopicPolicy;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Creates the topics on a broker. Every test has its own prefix. */
+@Tag("slow")
 class TopicCatalogueTest {
 
   private static final Sizing SMALL = new Sizing(3, 2, Optional.empty());

@@ -8,7 +8,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /** Measures how soon a browser with an empty cache shows a run that continues (CONTRIBUTING.md). */
-@EnabledIfSystemProperty(named = PageSpeedTest.ADDRESS, matches = ".+")
+@EnabledIfSystemProperty(
+    named = PageSpeedTest.ADDRESS,
+    matches = ".+",
+    disabledReason = "It times a running demo; name that with -Dpage.address=ADDRESS.")
 class PageSpeedTest {
 
   static final String ADDRESS = "page.address";

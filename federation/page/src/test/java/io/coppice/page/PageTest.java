@@ -155,6 +155,7 @@ class PageTest {
   @EnumSource(
       value = ColorScheme.class,
       names = {"LIGHT", "DARK"})
+  @Tag("variants")
   void everyViewIsAccessibleAndSelfContained(ColorScheme scheme) throws Exception {
     String id = "tour-" + scheme.name().toLowerCase(Locale.ROOT);
     try (WrittenRun run = newRun(id, 20);

@@ -38,7 +38,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /** Takes the pictures of a run for the documentation (CONTRIBUTING.md). */
-@EnabledIfSystemProperty(named = PicturesTest.LOG, matches = ".+")
+@EnabledIfSystemProperty(
+    named = PicturesTest.LOG,
+    matches = ".+",
+    disabledReason = "It renews the docs' pictures; name a demo's log with -Dpictures.log=DIR.")
 class PicturesTest {
 
   static final String LOG = "pictures.log";

@@ -61,14 +61,12 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What a partner's link carries, and what happens when it breaks. */
-@Tag("slow")
-@Timeout(480)
+@Tag("platform")
 class ThinLinkTest {
 
   private static final AtomicInteger NAMES = new AtomicInteger();

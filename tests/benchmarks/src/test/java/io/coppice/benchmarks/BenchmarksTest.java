@@ -21,7 +21,7 @@ import org.openjdk.jmh.runner.RunnerException;
 import org.openjdk.jmh.runner.options.OptionsBuilder;
 import picocli.CommandLine;
 
-@Tag("slow")
+@Tag("learning")
 class BenchmarksTest {
 
   @Test

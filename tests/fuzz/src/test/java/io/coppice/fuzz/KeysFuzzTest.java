@@ -28,9 +28,11 @@ import java.util.Base64;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Any bytes may stand where a partner's key, signature or encapsulation belongs. */
+@Tag("slow")
 class KeysFuzzTest {
 
   /** The first byte of an input says what the others are. Findings rely on this order. */

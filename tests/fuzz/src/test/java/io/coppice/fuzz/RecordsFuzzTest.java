@@ -51,6 +51,7 @@ import java.util.SortedMap;
 import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.apache.avro.specific.SpecificRecord;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -59,6 +60,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Decodes a record, and checks it as the services do. Nothing may throw, or take much memory or
  * time. An input has a byte for the run, a byte for the topic, and the record.
  */
+@Tag("slow")
 class RecordsFuzzTest {
 
   private static final LogSerdes SERDES = new LogSerdes(new FixedIds(ReleasedSchemas.byId()));

@@ -63,7 +63,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * refuse each one, but must never fail. An input is a request without its length; {@link #fill}
  * replaces its placeholders.
  */
-@Tag("slow")
+@Tag("search")
 class RelayFuzzTest {
 
   /** The relay throttles each partner, so they take turns. Their names have the same length. */

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** An agent outlives its runs, and may have several at once. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class AgentServiceTest {
 

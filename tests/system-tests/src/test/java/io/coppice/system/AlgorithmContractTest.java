@@ -70,7 +70,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** What every registered algorithm must fulfil, in each kind of run that it allows. */
-@Tag("slow")
+@Tag("search")
 @Order(3)
 @ExtendWith(SharedCluster.class)
 class AlgorithmContractTest {

@@ -22,7 +22,7 @@ final class Apicurio {
    * @param options for Java
    */
   static String start(Machine machine, String... options) {
-    Tools.need(Files.exists(JAR), "Apicurio, which ./mvnw verify -Pfaults downloads");
+    Tools.need(Files.exists(JAR), "Apicurio, which ./mvnw verify -Dtags=platform downloads");
     int port = FreePorts.next();
     int healthPort = FreePorts.next();
     Command apicurio =

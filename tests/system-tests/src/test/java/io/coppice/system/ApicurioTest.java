@@ -53,7 +53,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Coppice with Apicurio Registry, and with Confluent's own Avro serializer and deserializer. */
-@Tag("slow")
+@Tag("platform")
 class ApicurioTest {
 
   @TempDir private static Path directory;

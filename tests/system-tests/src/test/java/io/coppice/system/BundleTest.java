@@ -45,7 +45,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Exports runs of the whole cluster as bundles, and compares them. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class BundleTest {
 

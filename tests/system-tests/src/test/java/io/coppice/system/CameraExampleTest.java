@@ -8,18 +8,16 @@ import io.coppice.testing.Repository;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs examples/camera, with its downloads from a server on loopback. */
-@Tag("slow")
+@Tag("guides")
+@Tag("long")
 @Order(3)
-@Timeout(value = 30, unit = TimeUnit.MINUTES)
 class CameraExampleTest {
 
   /** Holds files that this repository must not contain. Without them, the tests are skipped. */
@@ -53,7 +51,9 @@ class CameraExampleTest {
   }
 
   private String run(int exitCode, UnaryOperator<String> clipAt) throws Exception {
-    assumeTrue(Files.exists(CLIPS.resolve("room.mp4")) && Files.exists(NETWORK), "needs the clips");
+    assumeTrue(
+        Files.exists(CLIPS.resolve("room.mp4")) && Files.exists(NETWORK),
+        "It needs " + CLIPS + " and " + NETWORK + ".");
     Files.copy(
         NETWORK,
         Files.createDirectories(directory.resolve("cache/coppice")).resolve(NETWORK.getFileName()));

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** As {@link GuidesTest}, for the guides that need no coalition. Their readers work in a clone. */
-@Tag("slow")
+@Tag("guides")
 @Order(3)
 @ExtendWith(SharedCluster.class)
 class CloneGuidesTest {

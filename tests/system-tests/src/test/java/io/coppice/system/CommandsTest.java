@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Writes commands to logs, also to one that lacks their topic. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class CommandsTest {
 

@@ -14,15 +14,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills the process of a comparison, which is then resumed and extended. */
-@Tag("slow")
-@Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("learning")
 class CompareProcessTest {
 
   private static final int ROUNDS = 8;

@@ -97,6 +97,7 @@ class CuriousOperatorTest extends CoalitionStory {
   }
 
   @Test
+  @Tag("modes")
   void whoJoinsDoesNotTellWhereAPatientIs() throws IOException {
     joins.keySet().forEach(hospital -> hospital.run("join", "--max-epsilon", "8"));
     String noisy =
@@ -114,6 +115,7 @@ class CuriousOperatorTest extends CoalitionStory {
   }
 
   @Test
+  @Tag("modes")
   void refusalsTellNoShareAndTheUsualRunsNeedNoQuestion() throws IOException {
     for (int share : new int[] {247, 249}) {
       define(

@@ -29,20 +29,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Reads the log of a small demo with every command. Most share a broker, which takes long to start.
  */
-@Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("slow")
 class DemoLogTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();

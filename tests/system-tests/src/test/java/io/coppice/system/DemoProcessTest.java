@@ -25,18 +25,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the demo as a process and kills it. Restarted, it resumes with the same keys. */
-@Tag("slow")
+@Tag("learning")
 @Order(3)
-@Timeout(value = 10, unit = TimeUnit.MINUTES)
 class DemoProcessTest {
 
   private static final int ROUNDS = 9;

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and a cut. Every case has its own copy of the directory. {@link TamperTest} tries all kinds of
  * records in memory.
  */
-@Tag("slow")
+@Tag("variants")
 class DiskTamperTest {
 
   private static final int ROUNDS = 4;

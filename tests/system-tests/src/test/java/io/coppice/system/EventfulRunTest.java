@@ -30,7 +30,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * A run in which much goes wrong. Agents die, return and join late; somebody cheats and writes in
  * others' names. The run still reaches its last round, and its log can be verified.
  */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class EventfulRunTest {
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A command leaves an agent out of a run, and the audit proves it. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class ExclusionTest {
 

@@ -63,7 +63,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Compares explanations of real runs with their records. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class ExplainTest {
 

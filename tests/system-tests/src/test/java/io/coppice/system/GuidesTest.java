@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Types the commands of the guides into a shell, as operators and partners do. */
-@Tag("slow")
+@Tag("guides")
+@Tag("long")
 @Order(2)
 class GuidesTest extends CoalitionStory {
 

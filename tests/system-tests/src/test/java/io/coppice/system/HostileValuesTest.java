@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** What the pruning service makes of values that are finite, and so admitted, but absurd. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class HostileValuesTest {
 

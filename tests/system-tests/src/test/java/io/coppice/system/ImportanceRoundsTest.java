@@ -30,7 +30,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Compares a lone agent's upload with the importance of the right rounds, which the test trains
  * again.
  */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class ImportanceRoundsTest {
 

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A run of a network from an ONNX file, which only its author has. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class ImportedNetworkTest {
 

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Two honest agents train with one that sends invalid updates. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class InvalidUpdatesTest {
   private static final String VICTIM = "agent-1";

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Builds the example of docs/java.md as a project of its own, and lets it join a coalition. */
-@Tag("slow")
+@Tag("guides")
 class JavaGuideTest extends CoalitionStory {
 
   private static final String HEAD = "age,smoker,label";

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Keys decide who takes part in a run: agents with the same id, with trusted keys, or without a
  * key.
  */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class KeysTest {
 

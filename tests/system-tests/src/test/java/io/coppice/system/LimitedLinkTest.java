@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class LimitedLinkTest {
 

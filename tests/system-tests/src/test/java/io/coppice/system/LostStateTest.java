@@ -127,6 +127,7 @@ class LostStateTest {
   }
 
   @Test
+  @Tag("modes")
   void secondApplicationWritesNothingWhileTheFirstOneWorks(@TempDir Path state) throws Exception {
     try (AggregatorService second = cluster.newAggregator("second", state)) {
       second.start();

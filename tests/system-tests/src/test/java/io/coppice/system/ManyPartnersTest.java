@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** More partners than a run has keepers. Each is what {@code coppice join} runs, in a thread. */
-@Tag("slow")
+@Tag("year")
 class ManyPartnersTest {
   private static final String QUESTION = "Do you rely on these keepers?";
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * A run whose agents measure its cost. Checks what they publish, how masks are decided, and the
  * audit.
  */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class MeasuredCostTest {
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Small accidents of a coalition, and what people read then. */
-@Tag("slow")
+@Tag("crashes")
 class MishapsTest extends CoalitionStory {
 
   @Test

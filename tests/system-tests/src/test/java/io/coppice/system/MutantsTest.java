@@ -36,7 +36,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * <p>Well-formed lies are left out: a forged event of the ledger cannot be told from a true one
  * when it comes, and only the aggregator may write there.
  */
-@Tag("slow")
+@Tag("search")
 @ExtendWith(SharedCluster.class)
 class MutantsTest {
 

@@ -113,6 +113,7 @@ class NoiseByDefaultTest extends CoalitionStory {
   }
 
   @Test
+  @Tag("modes")
   void oneAnswerAllowsAModelWithoutNoise() throws Exception {
     firstDay("");
     Command refused =
@@ -125,6 +126,7 @@ class NoiseByDefaultTest extends CoalitionStory {
   }
 
   @Test
+  @Tag("modes")
   void newPeopleBringTheirOwnBudget() throws Exception {
     firstDay("identifier: patient_id");
     assertThat(start("--run month-1 --epsilon 8 --rounds 2 --data " + operator.file("test.csv")))

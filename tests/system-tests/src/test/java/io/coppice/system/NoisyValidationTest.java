@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A good and a bad month with noise, and without the operator's test data. */
-@Tag("slow")
+@Tag("learning")
 class NoisyValidationTest extends CoalitionStory {
 
   private static final String HEAD = "age,crp,label";

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A partner's export has other names. It mends that in data.yaml, while the others wait. */
-@Tag("slow")
+@Tag("modes")
 class OtherNamesTest extends CoalitionStory {
 
   private static final String HEAD = "age,sex,crp,label";

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Five partners train with noise, and come and go. Nobody gives the run a command. */
-@Tag("slow")
+@Tag("crashes")
 @Order(3)
 class OutagesTest extends CoalitionStory {
 

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Partners have their own tables, none of which has all classes. */
-@Tag("slow")
+@Tag("learning")
 @ExtendWith(SharedCluster.class)
 class OwnDataTest {
 

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
  * The story of docs/camera.md. Each plant has photos of only two kinds of glass, and gets a model
  * that knows all three.
  */
-@Tag("slow")
+@Tag("learning")
 class PhotosTest extends CoalitionStory {
 
   /** Stands in for MobileNet, which would have to be downloaded. */

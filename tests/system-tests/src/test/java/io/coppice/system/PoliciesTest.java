@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Runs the policies in the whole cluster. A replay of the log must decide the same masks. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class PoliciesTest {
 

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * whose agents go from run to run.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Tag("slow")
+@Tag("crashes")
 @Order(2)
 class ProcessFaultsTest {
 

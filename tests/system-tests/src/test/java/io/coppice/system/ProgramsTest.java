@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Uses every program like an operator: a process with options, a port, signals and an exit code.
  */
-@Tag("slow")
+@Tag("crashes")
 class ProgramsTest {
 
   private static EmbeddedCluster cluster;

@@ -108,6 +108,7 @@ class PythonPartnersTest {
 
   /** Coppice has no layers for their network, so the operator evaluates it with a script, too. */
   @Test
+  @Tag("platform")
   void clinicsTrainPrivatelyAlthoughScriptsAreKilled() throws Exception {
     assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
     for (int part = 1; part <= 2; part++) {
@@ -156,6 +157,7 @@ class PythonPartnersTest {
   }
 
   @Test
+  @Tag("platform")
   void noiseProtectsTheRecordsOfScripts() throws Exception {
     assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
     for (int part = 1; part <= 3; part++) {
@@ -210,6 +212,7 @@ class PythonPartnersTest {
   }
 
   @Test
+  @Tag("platform")
   void scriptReliesOnOtherKeepersOnlyAfterAYes() throws Exception {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of(), "a", "b");
@@ -231,6 +234,7 @@ class PythonPartnersTest {
   }
 
   @Test
+  @Tag("platform")
   void runsAndPartnersComeAndGo() throws Exception {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of("HELD_ROUND", "0"), "a", "b", "c");
@@ -338,6 +342,7 @@ class PythonPartnersTest {
   }
 
   @Test
+  @Tag("platform")
   void pythonAndJavaBelongToOneCoalition() throws Exception {
     invitation("east");
     digits("north", 1);
@@ -375,6 +380,7 @@ class PythonPartnersTest {
 
   /** The batches are so large that each usable sample is drawn. */
   @Test
+  @Tag("platform")
   void scriptTrainsWithNd4jPartnersWhileItsDataChange() throws Exception {
     start("script", SCRIPTS.resolve("growing.py"), Map.of(), invitation("script"));
     regression(0).save(directory.resolve("line.npz"));

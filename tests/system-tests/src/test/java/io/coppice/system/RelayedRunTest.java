@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Partners who have no way to the brokers but a relay, behind a proxy with a password. {@link
  * TwelveMonthsTest} has their mishaps.
  */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class RelayedRunTest {
 
@@ -135,7 +135,10 @@ class RelayedRunTest {
 
   /** Only a measurement. Other programs disturb it, so it proves nothing. */
   @Test
-  @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
+  @EnabledIfSystemProperty(
+      named = "coppice.measure",
+      matches = "true",
+      disabledReason = "It is a measurement; run it with -Dcoppice.measure=true.")
   void howLongRoundsTake(@TempDir Path memory) throws Exception {
     double direct = secondsPerRound("direct", memory.resolve("direct"));
     cluster.stopKeepers();

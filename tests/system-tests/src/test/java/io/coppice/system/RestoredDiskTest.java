@@ -3,11 +3,11 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.linesOf;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.Repository;
+import io.coppice.testing.Tools;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The operator puts back an older copy of its directory, and follows docs/retraining.md. */
-@Tag("slow")
+@Tag("restores")
 @Order(1) // long classes must not start last
 class RestoredDiskTest extends CoalitionStory {
 
@@ -197,8 +197,7 @@ class RestoredDiskTest extends CoalitionStory {
   @Test
   void scriptsNoticeItToo() throws Exception {
     Path python = Repository.file("python/.venv/bin/python");
-    assumeTrue(
-        Files.isExecutable(python), "This test needs the Python package: run python/install.");
+    Tools.need(Files.isExecutable(python), "the Python package: run python/install");
     String script = Path.of("src/test/resources/python/counting.py").toAbsolutePath().toString();
     host = startHostProcess();
     invite("a b c");

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An operator without rows trains on diagnosis codes, from the schema of one partner. */
-@Tag("slow")
+@Tag("modes")
 class SchemaTest extends CoalitionStory {
 
   /** Every other code means a readmission, so their order tells nothing. */

@@ -41,7 +41,7 @@ import picocli.CommandLine;
  * Partners who run {@code coppice agent} and {@code coppice keeper} are protected as with {@code
  * join}.
  */
-@Tag("slow")
+@Tag("restores")
 class SeparateServicesTest {
 
   private static final List<String> PARTNERS = List.of("a", "b", "c");

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs that continue from each other, side by side. Plain 'last' needs a log of its own. */
-@Tag("slow")
+@Tag("year")
 class SeriesTest {
 
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};

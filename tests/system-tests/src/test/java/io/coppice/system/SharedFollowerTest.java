@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Several followers of a run share one reader. Each takes new records when it wants. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class SharedFollowerTest {
 

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** North does not measure cholesterol, and writes 0. The operator starts from its file. */
-@Tag("slow")
+@Tag("modes")
 @Order(3)
 class StatisticsTest extends CoalitionStory {
 

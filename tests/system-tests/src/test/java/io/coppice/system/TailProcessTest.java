@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code coppice tail} as a process on a log that grows. */
-@Tag("slow")
+@Tag("crashes")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class TailProcessTest {
 

@@ -47,7 +47,7 @@ import picocli.CommandLine;
  * Coppice on a shared cluster, which a platform team has prepared as the guide says. The registry
  * has the settings and passwords of the secured containers.
  */
-@Tag("slow")
+@Tag("platform")
 class TenantTest {
 
   private static final List<String> AGENTS = List.of("agent-00", "agent-01");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A run uploads importance in 8 bits. Aggregation, decisions and audit work as usual. */
-@Tag("slow")
+@Tag("variants")
 @ExtendWith(SharedCluster.class)
 class ThinUploadsTest {
 

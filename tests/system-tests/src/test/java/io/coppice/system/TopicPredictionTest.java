@@ -54,7 +54,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code coppice predict} answers the topics of a partner's own Kafka. */
-@Tag("slow")
+@Tag("platform")
 class TopicPredictionTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();

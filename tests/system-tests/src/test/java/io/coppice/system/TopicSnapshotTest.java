@@ -55,7 +55,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** A partner trains from a topic of its own Kafka. */
-@Tag("slow")
+@Tag("platform")
 class TopicSnapshotTest extends CoalitionStory {
 
   private static final ObjectMapper JSON = new ObjectMapper();

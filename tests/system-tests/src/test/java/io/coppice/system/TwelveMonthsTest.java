@@ -32,7 +32,8 @@ import org.junit.jupiter.api.Test;
  * The stories of docs/coalitions.md and docs/retraining.md, with everybody's mishaps. The
  * hospitals' only way out is a proxy.
  */
-@Tag("slow")
+@Tag("year")
+@Tag("long")
 @Order(2)
 class TwelveMonthsTest extends CoalitionStory {
 

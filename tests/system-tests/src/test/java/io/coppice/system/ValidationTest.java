@@ -14,7 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A good and a bad month, which only the partners' held-out rows can tell apart. */
-@Tag("slow")
+@Tag("modes")
 @Order(3)
 class ValidationTest extends CoalitionStory {
 

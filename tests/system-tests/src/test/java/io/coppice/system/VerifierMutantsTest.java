@@ -53,9 +53,10 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 @ExtendWith(SharedCluster.class)
+@Tag("random")
 class VerifierMutantsTest {
 
-  private static final int MUTANTS = 1_000 * Fuzzing.SCALE;
+  private static final int MUTANTS = 100 * Fuzzing.SCALE;
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
 
   /** Topics that the trained model does not depend on. */

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A partner disappears in the middle of a run, and the operator does what the status says. */
-@Tag("slow")
+@Tag("crashes")
 class WayOnTest extends CoalitionStory {
 
   @Test

@@ -136,6 +136,7 @@ class DefinitionsTest {
   }
 
   @Test
+  @Tag("slow")
   void defaultsAreAsRecorded() throws IOException {
     List<String> lines =
         Files.readAllLines(CASES).stream()
@@ -219,7 +220,7 @@ class DefinitionsTest {
     return given(line.substring(line.lastIndexOf('|') + 2));
   }
 
-  @Tag("slow")
+  @Tag("variants")
   @ParameterizedTest
   @MethodSource("kinds")
   void aSettingWithItsPlannedValueChangesNothing(String kind) {
@@ -293,7 +294,7 @@ class DefinitionsTest {
     return given;
   }
 
-  @Tag("slow")
+  @Tag("variants")
   @ParameterizedTest
   @ValueSource(
       strings = {

@@ -80,7 +80,7 @@ class BundleDamageTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("search")
   void namesTheFirstRecordMissingFromACutFile() throws IOException {
     for (int length = 0; length < whole.length; length += 997) {
       Files.write(file, Arrays.copyOf(whole, length));

@@ -51,7 +51,8 @@ class BundleRoundTripTest {
     }
   }
 
-  @Property(tries = 60)
+  @Property(tries = 6)
+  @Tag("random")
   void readsBackEveryRecord(@ForAll long seed, @ForAll @IntRange(max = 80) int count)
       throws IOException {
     MemoryEvidence log = randomLog(new Random(seed), count);

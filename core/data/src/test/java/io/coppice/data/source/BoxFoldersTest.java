@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * Each photo has 200 x 100 pixels, with a red box at 20,10,40,30 and a blue one at 150,50,190,90.
  */
+@Tag("slow")
 class BoxFoldersTest {
 
   private static final String YOLO = "1 0.15 0.2 0.1 0.2\n0 0.75 0.5 0.95 0.5 0.95 0.9 0.75 0.9\n";

@@ -17,6 +17,7 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -58,6 +59,7 @@ class NoisyHistogramsTest {
   /** Odd seeds predict a number. People have one to six rows, with wild values and labels. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4, 5, 6})
+  @Tag("slow")
   void onePersonChangesTheSumByAtMostTheSensitivity(int seed) throws IOException {
     Random random = new Random(seed);
     IntFunction<Object> label = i -> seed % 2 == 1 ? i * 1.01 : i % 2 == 0 ? "ill" : "well";

@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,7 @@ class SampleGroupsTest {
 
   @ParameterizedTest
   @CsvSource({"C, 70000", "0, 11000", "400000000000, 11000"})
+  @Tag("slow")
   void peopleAreRecognisedInALargeTable(String prefix, int cards) throws IOException {
     Dataset all =
         open(
@@ -211,6 +213,7 @@ class SampleGroupsTest {
     "case no, %d, 60, 2",
     "wer, P%d, 60, 2"
   })
+  @Tag("slow")
   void onePersonWithManyRowsIsOneMorePerson(String title, String name, int people, int each)
       throws IOException {
     int rows = people * each;

@@ -123,7 +123,7 @@ class ReferenceNetworkTest {
   /** A convolution before the layer makes its input gradient visible. */
   @ParameterizedTest
   @MethodSource("layersAndShapes")
-  @Tag("slow")
+  @Tag("search")
   void gradientsMatchFiniteDifferences(LayerSpec layer, Shape shape) {
     LayerStack stack =
         new LayerStack(

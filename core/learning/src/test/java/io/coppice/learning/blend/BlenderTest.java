@@ -36,12 +36,14 @@ import java.util.OptionalDouble;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The label depends on whether a and b have the same sign, which no linear model can learn. */
+@Tag("slow")
 class BlenderTest {
 
   private static final List<Feature> COLUMNS =

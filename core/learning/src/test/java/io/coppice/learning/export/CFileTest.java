@@ -40,6 +40,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compiles models, runs them, and compares their outputs with the engine's. */
+@Tag("slow")
 class CFileTest {
 
   private static final Path BOARD = Repository.file("examples/microcontroller");

@@ -48,6 +48,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -90,6 +91,7 @@ class OnnxFileTest {
     "resnet18, 3, 65, 50, 100",
     "vgg11,    1, 71, 33,   4",
   })
+  @Tag("slow")
   void onnxRuntimeComputesTheSameLogits(
       String network, int channels, int height, int width, int classes) throws Exception {
     TrainedModel model =

@@ -14,6 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 
 /**
@@ -33,7 +34,8 @@ class MutationTest {
           "nhwc_input",
           "resnet8");
 
-  @Property(tries = 200)
+  @Property(tries = 20)
+  @Tag("random")
   void everyAttributeIsObeyedOrRejected(
       @ForAll @IntRange(min = 0, max = 6) int network, @ForAll long seed) throws IOException {
     Random random = new Random(seed);

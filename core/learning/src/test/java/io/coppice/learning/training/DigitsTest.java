@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Trains on the handwritten digits that come with Coppice. */
-@Tag("slow")
+@Tag("learning")
 class DigitsTest {
 
   private static final Path DIGITS = Repository.file("data/mnist");

@@ -33,7 +33,10 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
  * Measures what new units are worth, for docs/retraining.md. Trains as agents do, but without a
  * log.
  */
-@EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
+@EnabledIfSystemProperty(
+    named = "coppice.measure",
+    matches = "true",
+    disabledReason = "It is a measurement; run it with -Dcoppice.measure=true.")
 class AdaptationTest {
 
   private static final int AGENTS = 5;

@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -149,6 +150,7 @@ class OptimiserTest {
   }
 
   @Test
+  @Tag("slow")
   void statisticsTakeTheMean() {
     RunDefinition run = drafted("model.network=resnet18", "training.server-optimiser=adam");
     Mask full = Mask.full(run.layout());

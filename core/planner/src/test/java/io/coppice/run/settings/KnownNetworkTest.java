@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -58,7 +59,9 @@ class KnownNetworkTest {
   @CsvSource({"LONG, none", "SHORT_025, 1M", "SHORT_050, 4M", "SHORT_075, 8M"})
   void theMakersWeightsNeedNoTrust(MobileNet network, String macs) {
     CachedFile makers = new CachedFile(network.address(), network.sha256(), System.getenv());
-    assumeTrue(makers.readCopy(makers.path()).isPresent(), "Tests download nothing.");
+    assumeTrue(
+        makers.readCopy(makers.path()).isPresent(),
+        "It needs " + makers.path() + ", and tests download nothing.");
     TrainingRun run = privateRun(makers.path(), macs);
 
     assertThat(KnownNetwork.isIn(run)).isTrue();
@@ -79,6 +82,7 @@ class KnownNetworkTest {
   }
 
   @Test
+  @Tag("slow")
   void everyTensorCountsAndSoDoesTheScaling() throws IOException {
     TrainingRun run = lookalike(_ -> {});
     String digest = KnownNetwork.backboneDigest(run).orElseThrow();

@@ -24,11 +24,13 @@ import java.util.Random;
 import java.util.function.IntToDoubleFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What follows from the validation sums of three partners, also if one of them lies. */
+@Tag("modes")
 class RoundControlTest {
 
   private static final KeyPair KEY = Signatures.newKeyPair();

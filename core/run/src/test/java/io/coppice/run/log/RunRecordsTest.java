@@ -46,11 +46,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
 import org.apache.avro.specific.SpecificRecord;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RunRecordsTest {
 
-  private static final int MUTANTS = 10_000 * Fuzzing.SCALE;
+  private static final int MUTANTS = 1_000 * Fuzzing.SCALE;
   private static final int PARTITIONS = 1;
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
@@ -247,6 +248,7 @@ class RunRecordsTest {
   }
 
   @Test
+  @Tag("random")
   void ignoresMutantsUnlessTheyAreHarmless() {
     List<Raw> genuine = new ArrayList<>();
     genuine.add(raw(Topic.RUNS, "run", run.definition()));

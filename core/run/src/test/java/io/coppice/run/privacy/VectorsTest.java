@@ -69,7 +69,10 @@ class VectorsTest {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "coppice.vectors", matches = "new")
+  @EnabledIfSystemProperty(
+      named = "coppice.vectors",
+      matches = "new",
+      disabledReason = "It replaces the stored vectors; run it with -Dcoppice.vectors=new.")
   void write() throws Exception {
     Map<String, RunKeys> keys = new LinkedHashMap<>();
     Map<String, KeeperKeys> published = new LinkedHashMap<>();

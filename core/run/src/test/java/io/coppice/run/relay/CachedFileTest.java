@@ -19,6 +19,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -117,6 +118,7 @@ class CachedFileTest {
 
   /** A limit on the size of files fails a write halfway, as a full disk does. */
   @Test
+  @Tag("slow")
   void aFullDiskLeavesNoPart() throws Exception {
     Process process =
         new ProcessBuilder(

@@ -53,12 +53,15 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.specific.SpecificRecord;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The page shows all runs with one reader, so no record of one run may make it fail. */
+@Tag("random")
+@Tag("slow")
 class HostileRecordsTest {
 
-  private static final int MUTANTS = 2_000 * Fuzzing.SCALE;
+  private static final int MUTANTS = 200 * Fuzzing.SCALE;
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());

@@ -252,7 +252,7 @@ class LiveRunsTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("variants")
   void longRunsTakeLittleMemory() throws IOException {
     TrainingRun.Builder run = Definitions.run("run").setRounds(ROUNDS + 1);
     run.getArchitecture().setNetwork("conv2");

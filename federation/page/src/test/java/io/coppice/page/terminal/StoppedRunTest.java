@@ -94,7 +94,7 @@ class StoppedRunTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("variants")
   void onlyTheOwnerOfTheEvaluatorWaitsLongForIt() throws Exception {
     TrustedRecords.register();
     try (EmbeddedCluster embedded =

@@ -27,6 +27,7 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * The others' patients are ill if a is high. With sigmoids, the model is fine-tuned, not blended.
  */
+@Tag("modes")
 class PersonalisationTest {
 
   private final RunDefinition run =

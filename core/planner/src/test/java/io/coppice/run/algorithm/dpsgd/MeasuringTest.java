@@ -50,6 +50,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * The rounds that measure, for a linear model of x and two idle columns. All noise has a fixed
  * seed.
  */
+@Tag("slow")
 class MeasuringTest {
 
   private static final String NUMBER = "data.target.mean=1 data.target.deviation=2";
@@ -147,7 +148,6 @@ class MeasuringTest {
         NUMBER + " privacy.range=9000",
         CLASSES + " data.shares=[0.999,0.001]"
       })
-  @Tag("slow")
   void onePersonChangesTheSumsByAtMostTheSensitivity(String settings) throws IOException {
     define(settings);
     List<String> cells = List.of("0.5", "", "3e38", "-7", "1", "-1e20", "40");
@@ -198,7 +198,6 @@ class MeasuringTest {
   /** The model says 0.4 x, but every fifth person costs 5 x. */
   @ParameterizedTest
   @ValueSource(ints = {0, 5})
-  @Tag("slow")
   void amountsAreMultipliedEvenIfRoundsAreDropped(int dropped) throws IOException {
     define(NUMBER);
     AgentData data =
