@@ -43,9 +43,6 @@ public final class ClusterOptions extends BrokerOptions {
   @Option(names = "--topic-prefix", paramLabel = "TEXT")
   private String topicPrefix;
 
-  /** A command may ensure its topics several times, and each check would open two clients. */
-  private volatile boolean isFormatChecked;
-
   /** A request to the brokers. */
   @FunctionalInterface
   public interface Question<T> {
@@ -115,19 +112,12 @@ public final class ClusterOptions extends BrokerOptions {
   }
 
   /** Refuses a log of another format, before any topic is created or any record is written. */
-  private void checkFormat() throws InterruptedException {
-    if (!isFormatChecked) {
-      checkFormat(topicNames());
-    }
-  }
-
   private void checkFormat(Set<String> topics) {
     ClusterConfig cluster = config();
     List<String> needed = List.of(cluster.name(Topic.RUNS), cluster.name(Topic.ROUNDS));
     if (topics.containsAll(needed)) {
       try {
         EventLog.of(cluster).checkFormat();
-        isFormatChecked = true;
       } catch (SchemaRegistry.UnreachableException e) {
         throw UserError.notYet(e, "%s.", e.getMessage());
       }
@@ -149,7 +139,7 @@ public final class ClusterOptions extends BrokerOptions {
    * client properties counts.
    */
   public Sizing createTopics(TopicCatalogue catalogue, Sizing wanted) throws InterruptedException {
-    checkFormat();
+    checkFormat(topicNames());
     return ask(admin -> catalogue.ensure(admin, wanted.orReplicated(config().replication())));
   }
 
@@ -163,7 +153,7 @@ public final class ClusterOptions extends BrokerOptions {
       }
       return;
     }
-    checkFormat();
+    checkFormat(topicNames());
     ask(admin -> new TopicCatalogue(config().topicPrefix()).check(admin, Duration.ZERO));
   }
 
