@@ -135,6 +135,15 @@ class RollbackDetectorTest {
   }
 
   @Test
+  void aRoundWithoutItsRunsStartDoesNotReplaceTheSeal() {
+    restore(List.of());
+    closeRound("a", "another first");
+    look();
+
+    assertThat(starts).containsExactly(Set.of("a"));
+  }
+
+  @Test
   void aRunContinuesOnceTheNewerBackupIsRestored() {
     restore(List.of());
     look();
