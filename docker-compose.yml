@@ -95,6 +95,8 @@ services:
       KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: 1
       KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: 1
       KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: "false"
+      # Each write is synced, because no replica helps after a power cut.
+      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1
       # A record is up to 16 MiB, as large as a model's mask.
       KAFKA_MESSAGE_MAX_BYTES: 16777216
       KAFKA_REPLICA_FETCH_MAX_BYTES: 16777216

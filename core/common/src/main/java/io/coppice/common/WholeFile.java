@@ -2,12 +2,12 @@ package io.coppice.common;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /**
  * Writes files completely or not at all: first to a temporary file next to them, which is then
- * renamed.
+ * renamed. Once a method has returned, its change survives a power cut.
  */
 public final class WholeFile {
 
@@ -48,20 +48,33 @@ public final class WholeFile {
     Path part = file.resolveSibling(file.getFileName() + ".part");
     try {
       content.writeTo(part);
-      try {
-        Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
-      } catch (AtomicMoveNotSupportedException _) {
-        Files.move(part, file, StandardCopyOption.REPLACE_EXISTING);
-      }
+      move(part, file);
     } finally {
       Files.deleteIfExists(part);
     }
   }
 
-  /**
-   * Writes or replaces a file that only its owner can read, if the file system supports that. When
-   * this returns, it survives a crash of the machine.
-   */
+  /** Renames a complete file or a symbolic link, and replaces {@code file} by it. */
+  public static void move(Path part, Path file) throws IOException {
+    if (!Files.isSymbolicLink(part)) {
+      force(part);
+    }
+    try {
+      Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
+    } catch (AtomicMoveNotSupportedException _) {
+      Files.move(part, file, StandardCopyOption.REPLACE_EXISTING);
+    }
+    flushName(file);
+  }
+
+  /** Deletes a file, if it exists. */
+  public static void delete(Path file) throws IOException {
+    if (Files.deleteIfExists(file)) {
+      flushName(file);
+    }
+  }
+
+  /** Writes or replaces a file that only its owner can read, if the file system supports that. */
   public static void writeSecret(Path file, byte[] content) throws IOException {
     writeSecret(file, part -> Files.write(part, content));
   }
@@ -74,32 +87,46 @@ public final class WholeFile {
           Files.deleteIfExists(part);
           Files.createFile(part, ownerOnly(part));
           content.writeTo(part);
-          try (FileChannel written = FileChannel.open(part, StandardOpenOption.WRITE)) {
-            written.force(true);
-          }
         });
-    flush(file.toAbsolutePath().getParent());
   }
 
-  /** Makes a directory and its files survive a crash of the machine. */
+  /** Makes a directory and its files survive a power cut. This releases locks on these files. */
   public static void flushAll(Path directory) throws IOException {
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, Files::isRegularFile)) {
       for (Path file : files) {
         flush(file);
       }
     }
-    flush(directory);
   }
 
-  /** Makes a file, or the list of a directory's files, survive a crash of the machine. */
-  public static void flush(Path path) throws IOException {
-    if (Files.isDirectory(path) && System.getProperty("os.name").startsWith("Windows")) {
-      return; // Windows cannot open a directory
+  /** Makes a file that was written in another way survive a power cut. */
+  public static void flush(Path file) throws IOException {
+    force(file);
+    flushName(file);
+  }
+
+  /** A name is stored in its directory. That may be new, too, and so may those above it. */
+  private static void flushName(Path file) throws IOException {
+    for (Path above = file.toAbsolutePath().getParent(); above != null; above = above.getParent()) {
+      try {
+        force(above);
+      } catch (AccessDeniedException _) {
+        // Windows opens no directory. Elsewhere, one that we may not read is not ours.
+      } catch (IOException e) {
+        // EINVAL: this file system cannot sync a directory, or is read-only.
+        if (Files.isWritable(above) && !"Invalid argument".equals(e.getMessage())) {
+          throw e;
+        }
+      }
     }
-    try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
+  }
+
+  private static void force(Path path) throws IOException {
+    // Windows syncs only what is open for writing.
+    boolean mayWrite = Files.isRegularFile(path) && Files.isWritable(path);
+    try (FileChannel channel =
+        FileChannel.open(path, mayWrite ? StandardOpenOption.WRITE : StandardOpenOption.READ)) {
       channel.force(true);
-    } catch (NoSuchFileException _) {
-      // It was deleted meanwhile.
     }
   }
 
@@ -127,7 +154,7 @@ public final class WholeFile {
     } finally {
       Files.deleteIfExists(part);
     }
-    flush(directory);
+    flushName(file);
   }
 
   /** Creating a link fails if the name is taken. */

@@ -155,7 +155,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
       return; // the owner has chosen to keep this directory in git
     }
     try {
-      Files.writeString(directory.resolve(".gitignore"), "*\n", StandardOpenOption.CREATE_NEW);
+      WholeFile.flush(
+          Files.writeString(directory.resolve(".gitignore"), "*\n", StandardOpenOption.CREATE_NEW));
     } catch (IOException _) {
       // It exists already, or the disk is full, which must not prevent a start.
     }
@@ -260,8 +261,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
           directory);
     }
     try {
-      Files.write(file(WITHDRAWN), new byte[0]);
-      WholeFile.flush(directory);
+      WholeFile.flush(Files.write(file(WITHDRAWN), new byte[0]));
     } catch (IOException e) {
       throw cannotWrite(e);
     }
@@ -273,7 +273,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   void endWithdrawal() {
     try {
-      Files.deleteIfExists(file(WITHDRAWN));
+      WholeFile.delete(file(WITHDRAWN));
     } catch (IOException e) {
       throw cannotWrite(e);
     }

@@ -2,6 +2,7 @@ package io.coppice.embedded;
 
 import io.coppice.common.Failures;
 import io.coppice.common.LockFile;
+import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -43,11 +44,12 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
     try {
       Failures.throwIf(directory.diskFault(), EmbeddedClusterException::new);
       directory.closeToOthers();
-      if (Files.exists(absolute.resolve(FORMATTED_FILE))) {
+      if (directory.isFormatted()) {
         directory.checkVersion();
       } else {
         directory.format();
       }
+      directory.flush();
       return directory;
     } catch (RuntimeException e) {
       directory.close();
@@ -79,9 +81,30 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
     }
   }
 
+  /** A power cut during the first start can leave an empty bootstrap file, and no log. */
+  private boolean isFormatted() {
+    return Files.exists(path.resolve(FORMATTED_FILE))
+        && (bootstrapFile().toFile().length() > 0
+            || Files.exists(path.resolve(OldRegistration.METADATA_PARTITION)));
+  }
+
+  private Path bootstrapFile() {
+    return path.resolve(BootstrapDirectory.BINARY_BOOTSTRAP_FILENAME);
+  }
+
+  /** Kafka does not sync its bootstrap file, although no later start works without it. */
+  private void flush() {
+    try {
+      WholeFile.flush(bootstrapFile());
+    } catch (IOException e) {
+      throw unusable(path, e);
+    }
+  }
+
   private void format() {
     try (PrintStream nowhere =
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8)) {
+      Files.deleteIfExists(path.resolve(FORMATTED_FILE));
       new Formatter()
           .setPrintStream(nowhere)
           .setNodeId(BrokerSettings.NODE_ID)

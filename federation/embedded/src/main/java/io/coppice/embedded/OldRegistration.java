@@ -39,7 +39,7 @@ final class OldRegistration {
 
   private static final Logger log = LoggerFactory.getLogger(OldRegistration.class);
 
-  private static final String METADATA_PARTITION = "__cluster_metadata-0";
+  static final String METADATA_PARTITION = "__cluster_metadata-0";
   private static final Predicate<String> PARTITION = Pattern.compile(".+-\\d+").asMatchPredicate();
 
   private static final Duration LIMIT = Duration.ofSeconds(60);

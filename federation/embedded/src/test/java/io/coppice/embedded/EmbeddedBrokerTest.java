@@ -21,6 +21,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
@@ -53,6 +54,18 @@ class EmbeddedBrokerTest {
           .doesNotEndWith(":" + old.getLocalPort());
       TestLog.write(broker.bootstrap(), "texts", List.of("ash"));
       assertThat(TestLog.read(broker.bootstrap(), "texts")).containsExactly("oak", "hazel", "ash");
+    }
+  }
+
+  @Test
+  void startsAfterAPowerCutDuringFormattingAndSyncsEachWrite() throws Exception {
+    BrokerDirectory.open(temp).close();
+    Files.write(temp.resolve("bootstrap.checkpoint"), new byte[0]);
+
+    try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0);
+        Admin admin = Admin.create(Map.of("bootstrap.servers", broker.bootstrap()))) {
+      Config settings = admin.createTopics(List.of(topic())).config("texts").get();
+      assertThat(settings.get("flush.messages").value()).isEqualTo("1");
     }
   }
 

@@ -159,10 +159,10 @@ public final class RunArchiver {
             bundle, id);
       }
     }
-    WholeFile.flushAll(bundle);
+    WholeFile.flushAll(bundle); // the operator may have copied it here
     log.tell(id, new RunArchived(view.seal()));
     Files.createDirectories(receipt(view).getParent());
-    Files.createFile(receipt(view));
+    WholeFile.flush(Files.createFile(receipt(view)));
   }
 
   private void delete(RunDefinition run, Set<String> archived) throws InterruptedException {

@@ -153,7 +153,7 @@ final class KeeperMemory {
   void delete() {
     try {
       WholeFile.writeSecret(endMark(file), new byte[0]);
-      Files.deleteIfExists(file);
+      WholeFile.delete(file);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -197,6 +197,7 @@ public record Coalition(Path directory, URI address) {
         files.stream().map(file -> file.toAbsolutePath().normalize().toString()).toList(),
         StandardOpenOption.CREATE,
         StandardOpenOption.APPEND);
+    WholeFile.flush(directory.resolve(UNPROTECTED));
   }
 
   public Partners partners() {

@@ -197,7 +197,7 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
     if (find(name).isEmpty()) {
       throw UserError.badInput("Nobody has invited " + name + ".");
     }
-    Files.delete(directory.resolve(name));
+    WholeFile.delete(directory.resolve(name));
   }
 
   /**

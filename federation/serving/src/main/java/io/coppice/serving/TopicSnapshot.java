@@ -224,7 +224,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
   /** A later process would not know of the erasure, and would train on the file. */
   private Erasure discard(String count, Consumer<Diagnostic> say) {
     try {
-      Files.delete(file);
+      WholeFile.delete(file);
       say.accept(
           Diagnostic.info("Deleted %s, because it held %s and could not be changed.", file, count));
       return Erasure.REMOVED;

@@ -1,11 +1,11 @@
 package io.coppice.serving;
 
+import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.data.image.Frame;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -110,7 +110,7 @@ final class VideoWriter implements AutoCloseable {
         // Its exit code tells why.
       }
       checkEnd();
-      Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
+      WholeFile.move(part, file);
     } finally {
       Files.deleteIfExists(part);
     }

@@ -1,5 +1,6 @@
 package io.coppice.console.access;
 
+import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.LocalPartners;
 import io.coppice.run.privacy.Voucher;
@@ -141,17 +142,21 @@ public final class KeysCommand {
       keys.put(file.getKey(), UserError.reading(() -> KeyFile.readOrCreate(file.getValue())));
     }
     Files.createDirectories(directory);
-    Files.write(
+    write(
         directory.resolve("partners.txt"),
         LocalPartners.NAMES.stream()
             .map(name -> TrustedKeysFile.line(name, keys.get(name).getPublic()))
             .toList());
-    Files.write(
+    write(
         directory.resolve("trusted-keys.txt"),
         LocalPartners.of(ids, LocalPartners.NAMES, keys::get).agents().stream()
             .map(TrustedKeysFile::line)
             .toList());
     out().printf("%s has the keys of three partners with %d agents.%n", directory, agents);
+  }
+
+  private static void write(Path file, List<String> lines) throws IOException {
+    WholeFile.write(file, part -> Files.write(part, lines));
   }
 
   private PrintWriter out() {

@@ -1,13 +1,12 @@
 package io.coppice.console.data;
 
+import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.serving.OwnTopic;
 import io.coppice.serving.TopicSnapshot;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -85,7 +84,7 @@ public final class SnapshotOptions {
     if (failure.isPresent()) {
       throw failure.get();
     }
-    Files.move(trial, snapshot.file(), StandardCopyOption.ATOMIC_MOVE);
+    WholeFile.move(trial, snapshot.file());
   }
 
   /** Whether a partner reads this topic already, and in the same way. */

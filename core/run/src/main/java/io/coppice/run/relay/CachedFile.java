@@ -1,5 +1,6 @@
 package io.coppice.run.relay;
 
+import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.schemas.Digests;
 import java.io.IOException;
@@ -14,7 +15,6 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Map;
@@ -136,7 +136,7 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
     try {
       Path part = Files.createTempFile(Files.createDirectories(directory), "download", ".part");
       try {
-        Files.move(Files.write(part, content), path(), StandardCopyOption.ATOMIC_MOVE);
+        WholeFile.move(Files.write(part, content), path());
       } finally {
         Files.deleteIfExists(part);
       }

@@ -510,7 +510,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     if (known.isPresent()) {
       WholeFile.writeSecret(NoveltyDetector.beside(file), known.get().toJson());
     } else {
-      Files.deleteIfExists(NoveltyDetector.beside(file)); // of the model that was there before
+      WholeFile.delete(NoveltyDetector.beside(file)); // of the model that was there before
     }
     return page;
   }

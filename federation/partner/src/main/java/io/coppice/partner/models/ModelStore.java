@@ -233,9 +233,8 @@ public record ModelStore(PartnerHome home) {
   }
 
   private void write(String name, ModelCard card, Stream<String> origin) throws IOException {
-    Path directory = home.subdirectory("models/" + name);
+    home.subdirectory("models/" + name);
     card.write(file(name));
-    WholeFile.flushAll(directory); // after a power cut, no link may point at half a model
     home.write("models/" + name + "/" + ORIGIN, "The series, and the model before.", origin);
   }
 
@@ -350,6 +349,5 @@ public record ModelStore(PartnerHome home) {
           Files.deleteIfExists(part);
           Files.createSymbolicLink(part, target);
         });
-    WholeFile.flush(link.toAbsolutePath().getParent());
   }
 }
