@@ -1,13 +1,17 @@
 package io.coppice.schemas;
 
+import static io.coppice.common.Preconditions.checkArgument;
+
 import java.io.IOException;
 import java.io.Reader;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * A file of client properties, like {@code --command-config} of Kafka's own tools. Keys that start
@@ -23,6 +27,37 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
 
   public static final ClientConfigFile NONE = new ClientConfigFile(Map.of(), Map.of());
 
+  /** Kafka Streams passes a key with such a prefix to one kind of client. */
+  private static final String CLIENT_PREFIX =
+      "^((main\\.|restore\\.|global\\.)?consumer|producer|admin)\\.";
+
+  /** The only values with which every record is processed exactly once. */
+  private static final Map<String, List<String>> EXACTLY_ONCE =
+      Map.of(
+          "processing.guarantee",
+          List.of("exactly_once_v2"),
+          "acks",
+          List.of("all", "-1"),
+          "enable.idempotence",
+          List.of("true"),
+          "isolation.level",
+          List.of("read_committed"),
+          "enable.auto.commit",
+          List.of("false"));
+
+  /** Further values that the log needs. A partner's own topics may be read in other ways. */
+  private static final Map<String, List<String>> OF_THE_LOG =
+      Map.of(
+          "auto.offset.reset", List.of("earliest"), "allow.auto.create.topics", List.of("false"));
+
+  /** Keys that would change the names, encoding or order of the log's records, or skip some. */
+  private static final Pattern RESERVED =
+      Pattern.compile(
+          "(application|group|transactional)\\.id|topic\\..*|.*\\.exception\\.handler"
+              + "|(key|value)\\.(de)?serializer|default\\.(timestamp\\.extractor|(key|value)\\.serde)");
+
+  private static final String JAAS = "sasl.jaas.config";
+
   public ClientConfigFile {
     kafka = Map.copyOf(kafka);
     registry = Map.copyOf(registry);
@@ -31,7 +66,8 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
   /**
    * Reads a {@link Properties} file in UTF-8.
    *
-   * @throws IllegalArgumentException if it is missing or cannot be read
+   * @throws IllegalArgumentException if it is missing, cannot be read, or would break exactly-once
+   *     processing
    */
   public static ClientConfigFile read(Path file) {
     Properties properties = new Properties();
@@ -47,7 +83,42 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
     for (String key : properties.stringPropertyNames()) {
       (isForRegistry(key) ? registry : kafka).put(key, properties.getProperty(key).strip());
     }
+    if (registry.containsValue("SASL_INHERIT") && kafka.containsKey(JAAS)) {
+      registry.put(JAAS, kafka.get(JAAS));
+    }
+    checkValues(file, kafka, EXACTLY_ONCE, "so that every record counts exactly once");
     return new ClientConfigFile(kafka, registry);
+  }
+
+  /**
+   * Like {@link #read}, for the clients of a log.
+   *
+   * @throws IllegalArgumentException also if it sets what Coppice must choose itself, such as
+   *     {@code application.id}
+   */
+  public static ClientConfigFile readForLog(Path file) {
+    ClientConfigFile config = read(file);
+    checkValues(file, config.kafka, OF_THE_LOG, "so that the log loses no record");
+    for (String key : config.kafka.keySet()) {
+      checkArgument(
+          !RESERVED.matcher(key.replaceFirst(CLIENT_PREFIX, "")).matches(),
+          "%s sets %s, which Coppice must choose itself; remove that line.",
+          file,
+          key);
+    }
+    return config;
+  }
+
+  private static void checkValues(
+      Path file, Map<String, String> given, Map<String, List<String>> rules, String reason) {
+    for (var setting : given.entrySet()) {
+      List<String> allowed = rules.get(setting.getKey().replaceFirst(CLIENT_PREFIX, ""));
+      if (allowed != null && allowed.stream().noneMatch(setting.getValue()::equalsIgnoreCase)) {
+        throw new IllegalArgumentException(
+            "%s sets %s to %s; it must be %s, %s."
+                .formatted(file, setting.getKey(), setting.getValue(), allowed.getFirst(), reason));
+      }
+    }
   }
 
   /**

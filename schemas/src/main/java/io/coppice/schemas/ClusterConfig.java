@@ -3,7 +3,9 @@ package io.coppice.schemas;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.kafka.common.config.ConfigDef;
+import org.slf4j.LoggerFactory;
 
 /**
  * How to reach the log.
@@ -26,6 +28,14 @@ public record ClusterConfig(
 
   /** The size of a producer's batches: several shards of a model. */
   public static final int BATCH_BYTES = 1 << 20;
+
+  /**
+   * Limits how much is read ahead, because a service has one reader per run. A single record may be
+   * larger.
+   */
+  private static final int FETCH_BYTES = 4 << 20;
+
+  private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
   private static final String FETCH_WAIT = "fetch.max.wait.ms";
 
@@ -53,7 +63,13 @@ public record ClusterConfig(
     settings.put("bootstrap.servers", bootstrapServers);
     // All our groups use the classic protocol. Kafka Streams refuses that of KIP-848, and with it,
     // a consumer could not shorten its session timeout.
-    settings.remove("group.protocol");
+    Object protocol = settings.remove("group.protocol");
+    if (protocol != null
+        && !protocol.toString().equalsIgnoreCase("classic")
+        && !HAS_WARNED.getAndSet(true)) {
+      LoggerFactory.getLogger(ClusterConfig.class)
+          .warn("group.protocol={} is refused, so consumer groups use the classic one.", protocol);
+    }
     settings.remove("group.remote.assignor");
     if ("OAUTHBEARER".equals(settings.get("sasl.mechanism"))) {
       // Kafka's default needs jose4j, which only the broker's jars bring (KAFKA-20184).
@@ -87,13 +103,16 @@ public record ClusterConfig(
    */
   public ClusterConfig forFollowing() {
     // All users of a relay share one login, which another configuration would not find.
-    return isRelayed() || clientProperties.containsKey(FETCH_WAIT) ? this : withFetchWait(500);
+    return isRelayed() ? this : withFetchWait(500);
   }
 
-  /** Returns a copy in which brokers hold a fetch for {@code millis} if it finds no records. */
+  /**
+   * Returns a copy in which brokers hold a fetch for {@code millis} if it finds no records, unless
+   * the client properties name a time.
+   */
   public ClusterConfig withFetchWait(int millis) {
     Map<String, String> changed = new LinkedHashMap<>(clientProperties);
-    changed.put(FETCH_WAIT, String.valueOf(millis));
+    changed.putIfAbsent(FETCH_WAIT, String.valueOf(millis));
     return new ClusterConfig(
         bootstrapServers, registryUrl, topicPrefix, changed, registryProperties);
   }
@@ -108,8 +127,8 @@ public record ClusterConfig(
     settings.put("enable.auto.commit", false);
     settings.put("auto.offset.reset", "none");
     settings.put("allow.auto.create.topics", false);
-    settings.put("max.partition.fetch.bytes", Topic.MAX_RECORD_BYTES);
-    settings.put("fetch.max.bytes", 2 * Topic.MAX_RECORD_BYTES);
+    settings.putIfAbsent("max.partition.fetch.bytes", FETCH_BYTES);
+    settings.putIfAbsent("fetch.max.bytes", FETCH_BYTES);
     settings.putIfAbsent(FETCH_WAIT, 100);
     return settings;
   }
@@ -125,9 +144,9 @@ public record ClusterConfig(
     settings.put("transactional.id", transactionalId);
     settings.put("enable.idempotence", true);
     settings.put("acks", "all");
-    settings.put("max.request.size", Topic.MAX_RECORD_BYTES);
-    settings.put("batch.size", BATCH_BYTES);
-    settings.put("linger.ms", 1000); // a commit sends what is left: fewer requests
+    settings.putIfAbsent("max.request.size", Topic.MAX_RECORD_BYTES);
+    settings.putIfAbsent("batch.size", BATCH_BYTES);
+    settings.putIfAbsent("linger.ms", 1000); // a commit sends what is left: fewer requests
     return settings;
   }
 
@@ -146,8 +165,11 @@ public record ClusterConfig(
     return topic.name(topicPrefix);
   }
 
-  /** Creates a client of the schema registry, with an empty cache. It connects on first use. */
+  /**
+   * Creates a client of the log's schema registry, which connects on first use. It gives no id to a
+   * writer if the registry belongs to another log.
+   */
   public SchemaRegistry newRegistry() {
-    return new ConfluentSchemaRegistry(registryUrl, registryProperties, topicPrefix);
+    return new LogRegistry(this);
   }
 }

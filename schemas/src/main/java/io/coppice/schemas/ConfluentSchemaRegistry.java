@@ -21,9 +21,6 @@ import org.apache.avro.Schema;
  * The registry over HTTP, with Confluent's client. That client brings several URLs, basic auth, TLS
  * and caching; all are set by Confluent's own keys, such as {@code basic.auth.user.info}.
  *
- * <p>What the registry lacks is looked up in {@link ReleasedSchemas}. So a log can move from the
- * embedded registry to a real one.
- *
  * <p>The client is a relocated copy. Only this class uses it, because the partners' archive lacks
  * it.
  */
@@ -89,7 +86,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   /** Looks the schema up first, so that most programs only need the right to read. */
   @Override
   public int idOf(String subject, Schema schema) {
-    return registeredId(subject, schema).orElseGet(() -> register(subject, schema));
+    return find(subject, schema).orElseGet(() -> register(subject, schema));
   }
 
   private int register(String subject, Schema schema) {
@@ -118,11 +115,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
 
   @Override
   public Optional<Integer> find(String subject, Schema schema) {
-    return registeredId(subject, schema)
-        .or(() -> ReleasedSchemas.idOf(new Schema.Parser().parse(portable(schema))));
-  }
 
-  private Optional<Integer> registeredId(String subject, Schema schema) {
     try {
       return Optional.of(send(() -> client.getId(subject, new AvroSchema(portable(schema)))));
     } catch (RestClientException e) {
@@ -170,6 +163,27 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     }
   }
 
+  /** Whether the registry has this schema under this id now. Bypasses the cache. */
+  boolean has(int id, Schema schema) {
+    try {
+      return schema.equals(send(() -> client.fetch(id)).rawSchema());
+    } catch (UnusableSchemaException _) {
+      return false;
+    } catch (RestClientException e) {
+      if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
+        return false;
+      }
+      throw refused(e, "did not return the schema with id " + id);
+    } catch (IOException e) {
+      throw unreachable(e);
+    }
+  }
+
+  /** The registry's address, without a password. */
+  String url() {
+    return url;
+  }
+
   private Optional<Schema> lookUp(int id) throws IOException {
     if (id < 0) {
       return Optional.empty();
@@ -185,7 +199,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         return Optional.of(new Schema.Parser().parse(found.canonicalString()));
       } catch (RestClientException e) {
         if (e.getErrorCode() == SCHEMA_NOT_FOUND) {
-          return ReleasedSchemas.schemaOf(id);
+          return Optional.empty();
         }
         if (GENERAL_FAILURES.contains(e.getStatus()) || !client.answersFor(usableId)) {
           throw refused(e, "did not return the schema with id " + id);
@@ -246,10 +260,14 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       }
     }
 
+    ParsedSchema fetch(int id) throws IOException, RestClientException {
+      return getSchemaByIdFromRegistry(id, null);
+    }
+
     /** Whether the registry returns this schema, or says that it has none. Bypasses the cache. */
     boolean answersFor(int id) throws IOException {
       try {
-        getSchemaByIdFromRegistry(id, null);
+        fetch(id);
         return true;
       } catch (RestClientException e) {
         return e.getErrorCode() == SCHEMA_NOT_FOUND;

@@ -63,7 +63,7 @@ public final class LogFormat {
   }
 
   /** Returns -1 for null, and for bytes that are not in Confluent's wire format. */
-  private static int schemaId(ByteBuffer value) {
+  static int schemaId(ByteBuffer value) {
     return value == null || value.remaining() <= Integer.BYTES || value.get(value.position()) != 0
         ? -1
         : value.getInt(value.position() + 1);

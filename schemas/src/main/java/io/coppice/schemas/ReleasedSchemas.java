@@ -1,7 +1,6 @@
 package io.coppice.schemas;
 
 import io.coppice.common.Resources;
-import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
@@ -15,23 +14,6 @@ public final class ReleasedSchemas {
   static final String FILE = "released-schemas.txt";
 
   private ReleasedSchemas() {}
-
-  /** The schema with this fixed id, if there is one. */
-  static Optional<Schema> schemaOf(int id) {
-    return Optional.ofNullable(Parsed.BY_ID.get(id));
-  }
-
-  /** The fixed id of a schema, if it was released. */
-  static Optional<Integer> idOf(Schema schema) {
-    return Parsed.BY_ID.keySet().stream()
-        .filter(id -> Parsed.BY_ID.get(id).equals(schema))
-        .findFirst();
-  }
-
-  /** Loaded on first use, which most programs never reach. */
-  private static final class Parsed {
-    static final SortedMap<Integer, Schema> BY_ID = byId();
-  }
 
   /** Returns all released schemas by their fixed id. Each call parses the file into a new map. */
   public static SortedMap<Integer, Schema> byId() {

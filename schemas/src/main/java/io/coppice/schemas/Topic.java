@@ -5,10 +5,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.apache.avro.Schema;
+import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
- * All topics: name, type of the values, partitioning and retention.
+ * All topics of Avro records: name, type of the values, partitioning and retention.
  *
  * <p>All topics {@link Partitioning#BY_RUN by run} have the same number of partitions. So all
  * records of a run for the coordinator have the same partition number. Topics {@link
@@ -105,6 +107,9 @@ public enum Topic {
   /** Large enough for small models. Every cluster must allow it. */
   public static final int MIN_RECORD_BYTES = 1 << 20;
 
+  /** The header in which an aggregator numbers its ledger entries and aggregates. */
+  public static final String SEQUENCE_HEADER = "sequence";
+
   static final String RECORD_BYTES = "max.message.bytes";
 
   /**
@@ -144,6 +149,11 @@ public enum Topic {
   /** Returns the Avro class of the topic's values. */
   public Class<? extends SpecificRecord> type() {
     return type;
+  }
+
+  /** Returns the schema that this version writes the topic's values with. */
+  Schema schema() {
+    return SpecificData.get().getSchema(type);
   }
 
   public Partitioning partitioning() {

@@ -4,7 +4,6 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumMap;
 import java.util.Iterator;
@@ -16,7 +15,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -59,12 +57,15 @@ public final class TopicCatalogue {
   private TopicCatalogue(
       String prefix, List<Entry> changelogs, boolean mustSeeAll, Consumer<Diagnostic> warnings) {
     this.prefix = prefix;
-    this.entries =
-        Stream.concat(
-                Arrays.stream(Topic.values())
-                    .map(t -> new Entry(t.name(prefix), t.partitioning(), t.retention())),
-                changelogs.stream())
-            .toList();
+    List<Entry> all = new ArrayList<>();
+    for (Topic topic : Topic.values()) {
+      all.add(new Entry(topic.name(prefix), topic.partitioning(), topic.retention()));
+    }
+    all.add(
+        new Entry(
+            prefix + SchemaTopic.SUFFIX, Topic.Partitioning.BY_RUN, Topic.Retention.COMPACTED));
+    all.addAll(changelogs);
+    this.entries = List.copyOf(all);
     this.mustSeeAll = mustSeeAll;
     this.warnings = warnings;
   }
@@ -171,7 +172,10 @@ public final class TopicCatalogue {
     }
   }
 
-  /** Returns the log's topics in the order of {@link Topic}, and then any changelogs. */
+  /**
+   * Returns the log's topics in the order of {@link Topic}, its list of schemas, and any
+   * changelogs.
+   */
   public List<Entry> entries() {
     return entries;
   }
@@ -440,8 +444,15 @@ public final class TopicCatalogue {
           Topic.COMPRESSION,
           compression);
     }
+    int replicas = description.partitions().getFirst().replicas().size();
+    if (replicas == 1 && !value(actual, "flush.messages").equals("1")) {
+      risks.add(
+          topic,
+          "a power cut can lose committed records, because there is one replica; set"
+              + " log.flush.interval.messages=1 on the broker.");
+    }
     if (topic.retention.isPermanent()
-        && description.partitions().getFirst().replicas().size() > 1
+        && replicas > 1
         && value(actual, "min.insync.replicas").equals("1")) {
       risks.add(
           topic, "min.insync.replicas is 1, so one failed broker can lose committed records.");

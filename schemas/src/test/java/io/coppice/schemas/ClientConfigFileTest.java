@@ -9,6 +9,8 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ClientConfigFileTest {
 
@@ -58,5 +60,39 @@ class ClientConfigFileTest {
     assertThatThrownBy(() -> ClientConfigFile.read(file))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage(file + " is not a readable file of client properties.");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "processing.guarantee=at_least_once",
+        "acks=1",
+        "producer.enable.idempotence=false",
+        "main.consumer.isolation.level=read_uncommitted",
+        "enable.auto.commit=true",
+        "auto.offset.reset=latest",
+        "application.id=mine",
+        "producer.transactional.id=mine",
+        "processing.exception.handler=Skip",
+        "topic.retention.ms=1"
+      })
+  void refusesWhatWouldLoseOrRepeatRecords(String line) throws IOException {
+    Path file = file(line);
+    assertThatThrownBy(() -> ClientConfigFile.readForLog(file))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageStartingWith(file + " sets " + line.substring(0, line.indexOf('=')));
+  }
+
+  @Test
+  void readersAndWritersObeyOtherSettings() throws IOException {
+    Path file = file("acks=-1\nlinger.ms=5\nbatch.size=6\nfetch.max.bytes=7\nfetch.max.wait.ms=8");
+    ClusterConfig cluster = ClientConfigFile.readForLog(file).cluster("nowhere:1", "", "x.");
+
+    assertThat(cluster.writer("id"))
+        .containsEntry("linger.ms", "5")
+        .containsEntry("batch.size", "6");
+    assertThat(cluster.withFetchWait(10).reader())
+        .containsEntry("fetch.max.bytes", "7")
+        .containsEntry("fetch.max.wait.ms", "8");
   }
 }

@@ -11,6 +11,8 @@ import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.avro.Schema;
@@ -19,6 +21,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -56,14 +59,6 @@ class ConfluentSchemaRegistryTest {
     assertThatExceptionOfType(UnknownSchemaException.class)
         .isThrownBy(() -> registry().schemaOf(7))
         .withMessage("The schema registry at " + url + " has no schema with id 7.");
-  }
-
-  @Test
-  void releasedSchemasKeepTheirIdsInARegistryThatLacksThem() {
-    body = "{\"error_code\": 40403, \"message\": \"Schema not found\"}";
-    int id = registry().find("agents-value", AgentJoined.SCHEMA$).orElseThrow();
-    assertThat(registry().schemaOf(id)).isEqualTo(ReleasedSchemas.byId().get(id));
-    assertThat(registry().schemaOf(id).getName()).isEqualTo("AgentJoined");
   }
 
   @Test
@@ -128,6 +123,22 @@ class ConfluentSchemaRegistryTest {
   }
 
   @Test
+  void inheritsTheLoginOfTheBrokers(@TempDir Path directory) throws IOException {
+    body = "{\"error_code\": 40401, \"message\": \"Subject not found\"}";
+    Path file =
+        Files.writeString(
+            directory.resolve("client.properties"),
+            """
+            sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";
+            basic.auth.credentials.source=SASL_INHERIT
+            """);
+    var registry = new ConfluentSchemaRegistry(url, ClientConfigFile.read(file).registry());
+
+    assertThat(registry.find("mine-value", Schema.create(Schema.Type.INT))).isEmpty();
+    assertThat(authorization).isEqualTo("Basic YTpi");
+  }
+
+  @Test
   void anEmptyRegistryIsUnreachableUntilItHasLoaded() {
     serve("[]", 4);
     SchemaRegistry registry = registry();
@@ -154,14 +165,6 @@ class ConfluentSchemaRegistryTest {
     assertThatExceptionOfType(UnknownSchemaException.class)
         .isThrownBy(() -> registry().schemaOf(7));
     assertThat(requests).hasValue(2);
-  }
-
-  @Test
-  void releasedSchemasAreKnownDespiteAnEmptyRegistry() {
-    serve("[]", Integer.MAX_VALUE);
-    var released = ReleasedSchemas.byId().firstEntry();
-
-    assertThat(registry().schemaOf(released.getKey())).isEqualTo(released.getValue());
   }
 
   @Test

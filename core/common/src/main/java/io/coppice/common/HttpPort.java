@@ -20,6 +20,11 @@ public final class HttpPort implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(HttpPort.class);
 
+  static {
+    // Head and body of an answer are two packets, and Nagle's algorithm delays the second by 40 ms.
+    System.getProperties().putIfAbsent("sun.net.httpserver.nodelay", "true");
+  }
+
   public record Answer(int status, String type, String body) {
 
     public static Answer json(int status, Object document) {

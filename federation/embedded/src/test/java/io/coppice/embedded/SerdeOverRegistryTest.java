@@ -3,10 +3,10 @@ package io.coppice.embedded;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.RandomRecords;
-import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import org.apache.avro.specific.SpecificRecord;
@@ -15,7 +15,6 @@ import org.apache.kafka.common.serialization.Serializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -26,33 +25,29 @@ class SerdeOverRegistryTest {
   private static final String CONFLUENT = "io.confluent.kafka.serializers.";
   private static final int RECORDS = 10;
 
-  @TempDir static Path temp;
-  private static EmbeddedBroker broker;
   private static EmbeddedRegistry registry;
-  private static ClusterConfig config;
 
   @BeforeAll
   static void start() {
-    broker = EmbeddedBroker.start(temp, 0);
+
     registry = EmbeddedRegistry.start(0);
-    config = new ClusterConfig(broker.bootstrap(), registry.url());
   }
 
   @AfterAll
   static void stop() {
     registry.close();
-    broker.close();
   }
 
   @ParameterizedTest
   @EnumSource
   void writesTheSameBytesAsConfluentsSerializer(Topic topic) throws ReflectiveOperationException {
-    checkBytes(config.name(topic), topic.type());
+    checkBytes(topic.name(ClusterConfig.DEFAULT_TOPIC_PREFIX), topic.type());
   }
 
   private static <T extends SpecificRecord> void checkBytes(String topic, Class<T> type)
       throws ReflectiveOperationException {
-    RecordSerde<T> ours = new RecordSerde<>(config.newRegistry(), type);
+    RecordSerde<T> ours =
+        new RecordSerde<>(new ConfluentSchemaRegistry(registry.url(), Map.of()), type);
     try (Serializer<Object> serializer = serializer();
         Deserializer<Object> deserializer = deserializer()) {
       for (int seed = 0; seed < RECORDS; seed++) {

@@ -8,7 +8,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.SchemaRegistry;
@@ -60,14 +59,12 @@ class ApicurioTest {
   @AutoClose private static Machine machine;
   @AutoClose private static LocalCluster cluster;
 
-  private static ClusterConfig withEmbeddedRegistry;
-
   @BeforeAll
   static void start() throws Exception {
     machine = new Machine(directory, CoalitionStory.COPPICE, Map.of());
     String registry = Apicurio.start(machine);
     EmbeddedCluster embedded = EmbeddedCluster.startTemporary(TestCluster.SIZING);
-    withEmbeddedRegistry = embedded.config();
+
     ClusterConfig config =
         new ClusterConfig(
             embedded.config().bootstrapServers(),
@@ -84,12 +81,10 @@ class ApicurioTest {
             config);
   }
 
-  /** The run is defined with the embedded registry's ids, as in a log that has moved. */
   @Test
-  void movedLogContinuesAndConfluentsDeserializerReadsTheNewRecords() throws Exception {
+  void confluentsDeserializerReadsTheRecordsOfARun() throws Exception {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    RunDefinition run =
-        EventLog.of(withEmbeddedRegistry).define(TestRuns.tiny("moved", 3, both).build());
+    RunDefinition run = cluster.define(TestRuns.tiny("read", 3, both).build());
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
 
