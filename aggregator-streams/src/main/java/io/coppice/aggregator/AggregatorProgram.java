@@ -1,5 +1,7 @@
 package io.coppice.aggregator;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.coppice.common.user.UserError;
 import io.coppice.run.log.EventLog;
 import io.coppice.schemas.TopicCatalogue;
@@ -20,23 +22,20 @@ import picocli.CommandLine.Option;
 @Command(name = "aggregator", mixinStandardHelpOptions = true, sortOptions = false)
 public final class AggregatorProgram extends MicronautProgram {
 
-  @Option(names = "--application-id", paramLabel = "ID")
-  private String applicationId;
-
   @Option(names = "--instance-id", paramLabel = "ID")
   private String instanceId;
 
-  @Option(names = "--state-dir", paramLabel = "DIR", defaultValue = "state")
+  @Option(names = "--state-dir", paramLabel = "DIR")
   private Path stateDirectory;
 
-  @Option(names = "--threads", paramLabel = "N", defaultValue = "1")
-  private int threads;
+  @Option(names = "--threads", paramLabel = "N")
+  private Integer threads;
 
-  @Option(names = "--standby-replicas", paramLabel = "N", defaultValue = "0")
-  private int standbyReplicas;
+  @Option(names = "--standby-replicas", paramLabel = "N")
+  private Integer standbyReplicas;
 
-  @Option(names = "--commit-interval", paramLabel = "MS", defaultValue = "1000")
-  private long commitInterval;
+  @Option(names = "--commit-interval", paramLabel = "MS")
+  private Long commitInterval;
 
   @Mixin private TopicOptions topics;
 
@@ -45,17 +44,19 @@ public final class AggregatorProgram extends MicronautProgram {
 
   @Override
   protected void prepare(ClusterOptions cluster) {
+    AggregatorConfig file =
+        UserError.reading(
+            "--command-config",
+            () -> AggregatorConfig.of(cluster.config(), Path.of("state"), Optional.empty()));
     try {
       config =
           new AggregatorConfig(
-              cluster.config(),
-              Optional.ofNullable(applicationId)
-                  .orElseGet(() -> AggregatorConfig.applicationId(cluster.config().topicPrefix())),
-              stateDirectory,
-              threads,
-              Duration.ofMillis(commitInterval),
-              standbyReplicas,
-              Optional.ofNullable(instanceId));
+              file.cluster(),
+              requireNonNullElse(stateDirectory, file.stateDirectory()),
+              requireNonNullElse(threads, file.threads()),
+              commitInterval == null ? file.commitInterval() : Duration.ofMillis(commitInterval),
+              requireNonNullElse(standbyReplicas, file.standbyReplicas()),
+              Optional.ofNullable(instanceId).or(file::instanceId));
     } catch (IllegalArgumentException e) {
       throw UserError.badInput(e, e.getMessage());
     }
@@ -66,7 +67,6 @@ public final class AggregatorProgram extends MicronautProgram {
     TopicCatalogue catalogue =
         AggregatorConfig.topics(
             config.cluster().topicPrefix(),
-            config.applicationId(),
             warning -> LoggerFactory.getLogger(AggregatorProgram.class).warn(warning.text()));
     partitions = cluster.createTopics(catalogue, topics.sizing());
   }

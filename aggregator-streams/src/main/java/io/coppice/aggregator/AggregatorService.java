@@ -2,7 +2,6 @@ package io.coppice.aggregator;
 
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
-import io.coppice.aggregator.shards.ShardAggregator;
 import io.coppice.aggregator.task.KafkaHistory;
 import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.common.Failures;
@@ -121,13 +120,7 @@ public final class AggregatorService implements Service {
     Properties settings = settings(config);
     settings.put(
         StreamsConfig.topicPrefix(TopicConfig.MAX_MESSAGE_BYTES_CONFIG), partitions.recordBytes());
-    if (!StreamsConfig.EXACTLY_ONCE_V2.equals(
-        settings.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG))) {
-      log.warn(
-          "Exactly-once processing is off ({}={}). After a failure, an update may count twice. Use this only for measurements.",
-          StreamsConfig.PROCESSING_GUARANTEE_CONFIG,
-          settings.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG));
-    }
+
     this.admin = Admin.create(cluster.kafka());
     this.probe =
         new BrokerProbe(admin, inputs(cluster, partitions), PROBE_INTERVAL, MAX_OPEN_TRANSACTION);
@@ -136,7 +129,7 @@ public final class AggregatorService implements Service {
             cluster.topicPrefix(),
             serdes,
             partitions,
-            () -> new KafkaHistory(cluster, admin, config.applicationId(), ShardAggregator.STORE),
+            () -> new KafkaHistory(cluster, admin, config.applicationId()),
             telemetry);
     try {
       this.streams = new KafkaStreams(AggregatorTopology.build(new Topology(), setup), settings);
@@ -167,49 +160,50 @@ public final class AggregatorService implements Service {
     return inputs;
   }
 
+  /** Our defaults, then the user's client properties, then the values of {@code config}. */
   static Properties settings(AggregatorConfig config) {
-    Properties settings = new Properties();
+    Properties settings = defaults(config);
     settings.putAll(config.cluster().kafka());
     settings.put(StreamsConfig.APPLICATION_ID_CONFIG, config.applicationId());
+    settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
     settings.put(StreamsConfig.STATE_DIR_CONFIG, config.stateDirectory().toString());
     settings.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, config.threads());
-    // Users may switch exactly-once off, to measure its cost.
-    settings.putIfAbsent(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
     settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, config.commitInterval().toMillis());
     settings.put(StreamsConfig.NUM_STANDBY_REPLICAS_CONFIG, config.standbyReplicas());
+    config
+        .instanceId()
+        .ifPresent(
+            id ->
+                settings.put(
+                    StreamsConfig.mainConsumerPrefix(ConsumerConfig.GROUP_INSTANCE_ID_CONFIG), id));
+    return settings;
+  }
+
+  /**
+   * No key has a prefix such as {@code consumer.}, because it would beat a user's key without one.
+   */
+  private static Properties defaults(AggregatorConfig config) {
+    Properties settings = new Properties();
     if (config.standbyReplicas() == 0) { // otherwise a ready copy should be preferred
-      settings.putIfAbsent(StreamsConfig.ACCEPTABLE_RECOVERY_LAG_CONFIG, QUICK_RESTORE_RECORDS);
+      settings.put(StreamsConfig.ACCEPTABLE_RECOVERY_LAG_CONFIG, QUICK_RESTORE_RECORDS);
     }
-    settings.putIfAbsent(StreamsConfig.MAX_WARMUP_REPLICAS_CONFIG, Integer.MAX_VALUE);
-    settings.putIfAbsent(
-        StreamsConfig.PROBING_REBALANCE_INTERVAL_MS_CONFIG, WARM_UP_PROBE.toMillis());
-    settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, CACHE_BYTES);
+    settings.put(StreamsConfig.MAX_WARMUP_REPLICAS_CONFIG, Integer.MAX_VALUE);
+    settings.put(StreamsConfig.PROBING_REBALANCE_INTERVAL_MS_CONFIG, WARM_UP_PROBE.toMillis());
+    if (!config.cluster().clientProperties().containsKey("cache.max.bytes.buffering")) {
+      settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, CACHE_BYTES); // its newer name
+    }
     settings.put(StreamsConfig.ROCKSDB_CONFIG_SETTER_CLASS_CONFIG, SmallRocksDb.class);
     settings.put(StreamsConfig.BUFFERED_RECORDS_PER_PARTITION_CONFIG, BUFFERED_RECORDS);
-    settings.put(
-        StreamsConfig.consumerPrefix(ConsumerConfig.MAX_POLL_RECORDS_CONFIG), MAX_POLL_RECORDS);
-    settings.put(
-        StreamsConfig.consumerPrefix(ConsumerConfig.MAX_PARTITION_FETCH_BYTES_CONFIG),
-        PARTITION_FETCH_BYTES);
-    settings.put(StreamsConfig.consumerPrefix(ConsumerConfig.FETCH_MAX_BYTES_CONFIG), FETCH_BYTES);
-    settings.put(
-        StreamsConfig.mainConsumerPrefix(ConsumerConfig.AUTO_OFFSET_RESET_CONFIG), "earliest");
-    settings.put(
-        StreamsConfig.producerPrefix(ProducerConfig.MAX_REQUEST_SIZE_CONFIG),
-        Topic.MAX_RECORD_BYTES);
-    settings.put(
-        StreamsConfig.producerPrefix(ProducerConfig.BATCH_SIZE_CONFIG), ClusterConfig.BATCH_BYTES);
+    settings.put(ConsumerConfig.MAX_POLL_RECORDS_CONFIG, MAX_POLL_RECORDS);
+    settings.put(ConsumerConfig.MAX_PARTITION_FETCH_BYTES_CONFIG, PARTITION_FETCH_BYTES);
+    settings.put(ConsumerConfig.FETCH_MAX_BYTES_CONFIG, FETCH_BYTES);
+    settings.put(ProducerConfig.MAX_REQUEST_SIZE_CONFIG, Topic.MAX_RECORD_BYTES);
+    settings.put(ProducerConfig.BATCH_SIZE_CONFIG, ClusterConfig.BATCH_BYTES);
     // A broker that still ends the last transaction refuses the first batch of the next one.
     // Batches sent after it would be out of order, and the broker logs a stack trace for each.
-    settings.put(
-        StreamsConfig.producerPrefix(ProducerConfig.MAX_IN_FLIGHT_REQUESTS_PER_CONNECTION), 1);
-    if (config.instanceId().isPresent()) {
-      // A named instance keeps Kafka's longer timeout, for a restart.
+    settings.put(ProducerConfig.MAX_IN_FLIGHT_REQUESTS_PER_CONNECTION, 1);
+    if (config.instanceId().isEmpty()) { // a named one keeps Kafka's longer timeout, for a restart
       settings.put(
-          StreamsConfig.mainConsumerPrefix(ConsumerConfig.GROUP_INSTANCE_ID_CONFIG),
-          config.instanceId().get());
-    } else {
-      settings.putIfAbsent(
           ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, Math.toIntExact(SESSION_TIMEOUT.toMillis()));
     }
     return settings;
@@ -218,8 +212,8 @@ public final class AggregatorService implements Service {
   /**
    * Starts the threads and returns at once.
    *
-   * @throws SchemaRegistry.RegistryException if the registry does not answer, or refuses our
-   *     schemas
+   * @throws SchemaRegistry.RegistryException if the registry does not answer, refuses our schemas,
+   *     or belongs to another log
    */
   public void start() {
     serdes.registerAll(topicPrefix);

@@ -10,11 +10,15 @@ import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.service.ClusterOptions;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -25,6 +29,10 @@ import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.TopologyDescription;
 import org.apache.kafka.streams.errors.StreamsException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 class AggregatorServiceTest {
 
@@ -52,13 +60,7 @@ class AggregatorServiceTest {
         new StreamsConfig(
             AggregatorService.settings(
                 new AggregatorConfig(
-                    CLUSTER,
-                    "test",
-                    Path.of("state"),
-                    1,
-                    Duration.ofMillis(100),
-                    0,
-                    Optional.empty())));
+                    CLUSTER, Path.of("state"), 1, Duration.ofMillis(100), 0, Optional.empty())));
     assertThat(settings.getString("processing.guarantee")).isEqualTo("exactly_once_v2");
     Map<String, Object> consumer = settings.getMainConsumerConfigs("group", "client", 0);
     assertThat(consumer)
@@ -73,7 +75,7 @@ class AggregatorServiceTest {
         new ClusterConfig("nowhere:1", "", "x.", Map.of("security.protocol", "SSL"), Map.of());
     AggregatorConfig config =
         new AggregatorConfig(
-            secured, "app", Path.of("state"), 2, Duration.ofMillis(50), 1, Optional.of("east"));
+            secured, Path.of("state"), 2, Duration.ofMillis(50), 1, Optional.of("east"));
     Map<String, Object> consumer =
         new StreamsConfig(AggregatorService.settings(config))
             .getMainConsumerConfigs("group", "client", 1);
@@ -93,17 +95,69 @@ class AggregatorServiceTest {
 
   private static Map<String, Object> consumer(ClusterConfig cluster, Optional<String> instanceId) {
     AggregatorConfig config =
-        new AggregatorConfig(
-            cluster, "app", Path.of("state"), 1, Duration.ofMillis(50), 0, instanceId);
+        new AggregatorConfig(cluster, Path.of("state"), 1, Duration.ofMillis(50), 0, instanceId);
     return new StreamsConfig(AggregatorService.settings(config))
         .getMainConsumerConfigs("group", "client", 1);
   }
 
   @Test
-  void applicationIdContainsThePrefix() {
+  void everyPrefixHasItsOwnApplicationId() {
     assertThat(AggregatorConfig.applicationId("coppice.")).isEqualTo("coppice-aggregator");
-    assertThat(AggregatorConfig.applicationId("a.b_")).isEqualTo("a.b-aggregator");
-    assertThat(AggregatorConfig.applicationId("")).isEqualTo("aggregator");
+    assertThat(
+            Stream.of("a", "a.", "a-", "a_", "a..", "a-.", ".", "-")
+                .map(AggregatorConfig::applicationId))
+        .doesNotHaveDuplicates();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void clientPropertiesBeatOurDefaults(boolean isPrefixed) {
+    String consumer = isPrefixed ? "consumer." : "";
+    Map<String, String> given =
+        Map.of(
+            "num.stream.threads",
+            "3",
+            "num.standby.replicas",
+            "2",
+            "commit.interval.ms",
+            "70",
+            "state.dir",
+            "mine",
+            "statestore.cache.max.bytes",
+            "0",
+            consumer + "max.poll.records",
+            "7",
+            consumer + "group.instance.id",
+            "west",
+            isPrefixed ? "producer.batch.size" : "batch.size",
+            "99");
+    ClusterConfig cluster = new ClusterConfig("nowhere:1", "", "x.", given, Map.of());
+
+    var settings =
+        new StreamsConfig(
+            AggregatorService.settings(
+                AggregatorConfig.of(cluster, Path.of("state"), Optional.of("east"))));
+
+    given.forEach(
+        (key, value) -> assertThat(settings.originals().get(key)).as(key).hasToString(value));
+    assertThat(settings.getMainConsumerConfigs("group", "client", 1))
+        .containsEntry("max.poll.records", "7")
+        .containsEntry("group.instance.id", "west-1");
+    assertThat(settings.getProducerConfigs("client")).containsEntry("batch.size", "99");
+  }
+
+  @Test
+  void optionsBeatClientProperties(@TempDir Path directory) throws IOException {
+    Path file =
+        Files.writeString(
+            directory.resolve("file"), "num.stream.threads=3\nnum.standby.replicas=2");
+    AggregatorProgram program = CommandLine.populateCommand(new AggregatorProgram(), "--threads=1");
+
+    program.prepare(CommandLine.populateCommand(new ClusterOptions(), "--command-config=" + file));
+
+    assertThat(program)
+        .extracting("config.threads", "config.standbyReplicas")
+        .containsExactly(1, 2);
   }
 
   @Test
@@ -150,13 +204,7 @@ class AggregatorServiceTest {
     assertThatThrownBy(
             () ->
                 new AggregatorConfig(
-                    CLUSTER,
-                    "app",
-                    Path.of("state"),
-                    0,
-                    Duration.ofMillis(100),
-                    0,
-                    Optional.empty()))
+                    CLUSTER, Path.of("state"), 0, Duration.ofMillis(100), 0, Optional.empty()))
         .hasMessage("At least 1 thread is needed, not 0.");
   }
 }

@@ -93,11 +93,6 @@ public final class MemoryLog implements History {
   }
 
   @Override
-  public void checkSoleWriter() {
-    // No other aggregator can reach this log.
-  }
-
-  @Override
   public void close() {
     // Nothing is open.
   }

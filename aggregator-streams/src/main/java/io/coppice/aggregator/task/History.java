@@ -56,13 +56,6 @@ public interface History extends AutoCloseable {
     return read(topic, partition, offsetAt(topic, partition, timestamp), stable);
   }
 
-  /**
-   * Checks that no aggregator with another application id works on this log.
-   *
-   * @throws org.apache.kafka.common.errors.RetriableException if one does
-   */
-  void checkSoleWriter();
-
   /** Closes the connection. A later read opens a new one. */
   @Override
   void close();

@@ -23,10 +23,7 @@ import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.errors.AuthorizationException;
-import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.InterruptException;
-import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
@@ -39,16 +36,9 @@ public final class KafkaHistory implements History {
   /** A fetch that waits at the end of one partition delays the read of the next one. */
   private static final int FETCH_WAIT_MILLIS = 10;
 
-  private static final class OtherAggregatorException extends RetriableException {
-    OtherAggregatorException(String message) {
-      super(message);
-    }
-  }
-
   private final ClusterConfig cluster;
   private final Admin admin;
   private final String applicationId;
-  private final String changelogSuffix;
   private Consumer<byte[], byte[]> consumer;
 
   /**
@@ -56,13 +46,11 @@ public final class KafkaHistory implements History {
    *
    * @param admin shared with other tasks; {@link #close} leaves it open
    * @param applicationId the consumer group whose offsets it reports
-   * @param store name of a state store, whose changelogs reveal other application ids
    */
-  public KafkaHistory(ClusterConfig cluster, Admin admin, String applicationId, String store) {
+  public KafkaHistory(ClusterConfig cluster, Admin admin, String applicationId) {
     this.cluster = cluster;
     this.admin = admin;
     this.applicationId = applicationId;
-    this.changelogSuffix = "-" + store + "-changelog";
   }
 
   @Override
@@ -157,41 +145,6 @@ public final class KafkaHistory implements History {
       throw new TimeoutException(
           "Offset %d of %s did not arrive within %d s."
               .formatted(next, place, READ_TIMEOUT.toSeconds()));
-    }
-  }
-
-  @Override
-  public void checkSoleWriter() {
-    for (String topic : await(admin.listTopics().names())) {
-      if (!topic.endsWith(changelogSuffix) || topic.equals(applicationId + changelogSuffix)) {
-        continue;
-      }
-      String other = topic.substring(0, topic.length() - changelogSuffix.length());
-      if (worksOnThisLog(other)) {
-        throw new OtherAggregatorException(
-            ("Aggregators with --application-id %s already work on the topics %s*, so this one"
-                    + " writes nothing. Stop them, or use their id.")
-                .formatted(other, cluster.topicPrefix()));
-      }
-    }
-  }
-
-  /** During a rebalance, members have no partitions. Then the group's offsets show its topics. */
-  private boolean worksOnThisLog(String group) {
-    try {
-      var members = await(admin.describeConsumerGroups(List.of(group)).all()).get(group).members();
-      var offsets = await(admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata());
-      return !members.isEmpty()
-          && Stream.concat(
-                  offsets.keySet().stream(),
-                  members.stream().flatMap(one -> one.assignment().topicPartitions().stream()))
-              .anyMatch(place -> place.topic().equals(cluster.name(Topic.RUNS)));
-    } catch (KafkaException e) {
-      if (e.getCause() instanceof GroupIdNotFoundException
-          || e.getCause() instanceof AuthorizationException) {
-        return false; // gone, or another tenant's
-      }
-      throw e;
     }
   }
 

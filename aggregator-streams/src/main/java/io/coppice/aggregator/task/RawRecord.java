@@ -26,12 +26,9 @@ public record RawRecord(
     byte[] value,
     Iterable<Header> headers) {
 
-  /** The header in which a task numbers its ledger entries or aggregates, as decimal text. */
-  static final String SEQUENCE_HEADER = "sequence";
-
   /** The number that a task gave this record; empty if somebody else wrote it. */
   public OptionalLong sequence() {
-    String text = header(SEQUENCE_HEADER).orElse("");
+    String text = header(Topic.SEQUENCE_HEADER).orElse("");
     return text.matches("\\d{1,18}") ? OptionalLong.of(Long.parseLong(text)) : OptionalLong.empty();
   }
 

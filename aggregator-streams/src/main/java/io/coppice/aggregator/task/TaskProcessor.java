@@ -155,8 +155,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
    * Restores the task. If the store is lost or outdated, this rebuilds it from the log, which may
    * take minutes.
    *
-   * @throws KafkaException if the brokers fail, or aggregators with another application id work on
-   *     this log
+   * @throws KafkaException if the brokers fail
    */
   @Override
   public final void init(ProcessorContext<byte[], SpecificRecord> context) {
@@ -172,7 +171,6 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   }
 
   private void restore() {
-    history.checkSoleWriter();
     long written = evidence.stream().mapToLong(this::lastSequence).max().orElseThrow();
     try {
       checkStore(written);
@@ -407,7 +405,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
       if (output.isEvidence) {
         position.setSequence(position.getSequence() + 1);
         byte[] number = Long.toString(position.getSequence()).getBytes(UTF_8);
-        output.record.headers().add(RawRecord.SEQUENCE_HEADER, number);
+        output.record.headers().add(Topic.SEQUENCE_HEADER, number);
       }
       context.forward(output.record, output.sink);
     }

@@ -55,7 +55,7 @@ final class Simulation {
     REWOUND_OFFSETS(8),
     SKIPPED_OFFSETS(4),
     LOST_STORE(10),
-    NEW_APPLICATION_ID(3),
+    RESET_APPLICATION(3),
     LONG_PAUSE(3),
     DEADLINE_PASSES(8),
     COMMAND(8),
@@ -226,8 +226,8 @@ final class Simulation {
         yield topic + "-" + partition;
       }
       case LOST_STORE -> task.id + " " + loseStore(task);
-      case NEW_APPLICATION_ID -> {
-        changeApplicationId();
+      case RESET_APPLICATION -> {
+        resetApplication();
         yield "";
       }
       case LONG_PAUSE -> pause();
@@ -285,7 +285,7 @@ final class Simulation {
     return "is empty";
   }
 
-  private void changeApplicationId() {
+  private void resetApplication() {
     hasLostState = true;
     for (Task task : tasks) {
       rewind(task, true);
@@ -391,8 +391,7 @@ final class Simulation {
   /** The second day: finished runs get no further record, whatever the aggregator has lost. */
   private void checkThatNothingChanges() {
     List<String> before = output();
-    note(
-        "after the end: " + inject(pick(List.of(Fault.REWOUND_OFFSETS, Fault.NEW_APPLICATION_ID))));
+    note("after the end: " + inject(pick(List.of(Fault.REWOUND_OFFSETS, Fault.RESET_APPLICATION))));
     log.now++;
     settle();
     assertThat(output()).as("the evidence after the end").isEqualTo(before);

@@ -37,9 +37,7 @@ class TopicsDocsTest {
   private static String table() {
     String prefix = ClusterConfig.DEFAULT_TOPIC_PREFIX;
     Map<String, String> namesByNeeds =
-        AggregatorConfig.topics(prefix, AggregatorConfig.applicationId(prefix), _ -> {})
-            .entries()
-            .stream()
+        AggregatorConfig.topics(prefix, _ -> {}).entries().stream()
             .collect(
                 groupingBy(
                     TopicsDocsTest::needs,

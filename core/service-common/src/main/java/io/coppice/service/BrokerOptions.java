@@ -57,7 +57,7 @@ public class BrokerOptions {
     return value(commandConfig, "COPPICE_COMMAND_CONFIG")
         .map(name -> Path.of(name.replace("{agent}", agent)))
         .or(this::hosted)
-        .map(file -> UserError.reading("--command-config", () -> ClientConfigFile.read(file)))
+        .map(file -> UserError.reading("--command-config", () -> ClientConfigFile.readForLog(file)))
         .orElse(ClientConfigFile.NONE);
   }
 

@@ -119,8 +119,7 @@ public final class Host implements AutoCloseable {
     }
     ClusterOptions cluster = options.cluster().get();
     String prefix = cluster.config().topicPrefix();
-    TopicCatalogue topics =
-        AggregatorConfig.topics(prefix, AggregatorConfig.applicationId(prefix), warnings);
+    TopicCatalogue topics = AggregatorConfig.topics(prefix, warnings);
     Sizing sizing = cluster.createTopics(topics, Sizing.DEFAULT);
     return HostServices.start(directory, EventLog.of(cluster.config()), sizing, test);
   }

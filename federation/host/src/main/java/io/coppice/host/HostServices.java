@@ -68,17 +68,10 @@ public final class HostServices implements AutoCloseable {
 
   private void startServices(Sizing sizing, TestData test) {
     AggregatorConfig config =
-        new AggregatorConfig(
-            log.cluster(),
-            AggregatorConfig.applicationId(log.cluster().topicPrefix()),
-            directory.resolve("streams"),
-            1, // each further thread adds its own fetches and transactions to every round
-            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
-            0,
-            MEMBER);
+        AggregatorConfig.of(log.cluster(), directory.resolve("streams"), MEMBER);
     aggregator = new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry());
     aggregator.start(); // it gets its share of the work while the others start
-    pruning = new PruningService(log, MEMBER, test, new SimpleMeterRegistry());
+    pruning = new PruningService(log, config.instanceId(), test, new SimpleMeterRegistry());
     pruning.start();
   }
 

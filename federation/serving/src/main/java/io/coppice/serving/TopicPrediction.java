@@ -248,14 +248,8 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     settings.putIfAbsent("session.timeout.ms", TAKEOVER_MILLIS);
     settings.putAll(
         Map.of(
-            "group.id",
-            group,
-            "enable.auto.commit",
-            false,
-            "isolation.level",
-            "read_committed",
-            "allow.auto.create.topics",
-            false));
+            "group.id", group, "enable.auto.commit", false, "isolation.level", "read_committed"));
+    settings.putIfAbsent("allow.auto.create.topics", false);
     return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 

@@ -167,7 +167,9 @@ public final class AggregationBenchmark implements Callable<Integer> {
   private static void awaitBalance(EmbeddedCluster cluster, int instances)
       throws InterruptedException {
     try (Admin admin = Admin.create(cluster.config().kafka())) {
-      while (AggregatorGroup.read(admin, cluster.config(), "benchmark").instances().stream()
+      while (AggregatorGroup.read(admin, cluster.config(), "coppice-aggregator")
+              .instances()
+              .stream()
               .filter(instance -> !instance.shardPartitions().isEmpty())
               .count()
           < Math.min(instances, cluster.sizing().shardPartitions())) {

@@ -202,14 +202,7 @@ final class GeneratedRun implements AutoCloseable {
 
   static AggregatorService startAggregator(EventLog log, Sizing sizing, Path directory) {
     AggregatorConfig config =
-        new AggregatorConfig(
-            log.cluster(),
-            "benchmark",
-            directory.resolve("streams"),
-            1,
-            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
-            0,
-            Optional.empty());
+        AggregatorConfig.of(log.cluster(), directory.resolve("streams"), Optional.empty());
     var aggregator = new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry());
     aggregator.start();
     return aggregator;

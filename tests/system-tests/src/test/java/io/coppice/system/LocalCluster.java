@@ -24,8 +24,6 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;
-import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.io.IOException;
@@ -108,24 +106,11 @@ final class LocalCluster extends TestCluster {
   }
 
   void startAggregator() throws InterruptedException {
-    startAggregator(AggregatorConfig.applicationId(config().topicPrefix()));
-  }
-
-  void startAggregator(String applicationId) {
-    aggregator = newAggregator(applicationId, streams, meters);
+    AggregatorConfig config =
+        new AggregatorConfig(config(), streams, 1, COMMIT_INTERVAL, 0, Optional.empty());
+    aggregator = new AggregatorService(config, SIZING, serdes(), meters);
     aggregator.start();
     await("the aggregator is running", () -> aggregator.health().ready());
-  }
-
-  /** A further aggregator, which the caller starts and closes. */
-  AggregatorService newAggregator(String applicationId, Path state) {
-    return newAggregator(applicationId, state, new SimpleMeterRegistry());
-  }
-
-  private AggregatorService newAggregator(String id, Path state, MeterRegistry registry) {
-    AggregatorConfig config =
-        new AggregatorConfig(config(), id, state, 1, COMMIT_INTERVAL, 0, Optional.empty());
-    return new AggregatorService(config, SIZING, serdes(), registry);
   }
 
   void stopAggregator() {

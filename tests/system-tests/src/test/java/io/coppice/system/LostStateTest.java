@@ -2,7 +2,6 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.aggregator.AggregatorService;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.Participation;
@@ -12,7 +11,6 @@ import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -26,7 +24,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -42,13 +39,12 @@ class LostStateTest {
 
   private static LocalCluster cluster;
   private static Admin admin;
-  private static String applicationId = "coppice-aggregator";
   private static final List<RunDefinition> FINISHED = new ArrayList<>();
 
   private enum Loss {
     OFFSETS,
     STORES,
-    APPLICATION_ID
+    BOTH
   }
 
   @BeforeAll
@@ -105,17 +101,16 @@ class LostStateTest {
 
   private static void lose(Loss loss) throws Exception {
     cluster.stopAggregator();
-    switch (loss) {
-      case OFFSETS -> admin.deleteConsumerGroups(List.of(applicationId)).all().get();
-      case STORES -> {
-        cluster.deleteAggregatorState();
-        List<String> changelogs = topics().stream().filter(t -> t.endsWith("-changelog")).toList();
-        admin.deleteTopics(changelogs).all().get();
-        cluster.await("they are deleted", () -> changelogs.stream().noneMatch(topics()::contains));
-      }
-      case APPLICATION_ID -> applicationId += "-2";
+    if (loss != Loss.STORES) {
+      admin.deleteConsumerGroups(List.of("coppice-aggregator")).all().get();
     }
-    cluster.startAggregator(applicationId);
+    if (loss != Loss.OFFSETS) {
+      cluster.deleteAggregatorState();
+      List<String> changelogs = topics().stream().filter(t -> t.endsWith("-changelog")).toList();
+      admin.deleteTopics(changelogs).all().get();
+      cluster.await("they are deleted", () -> changelogs.stream().noneMatch(topics()::contains));
+    }
+    cluster.startAggregator();
   }
 
   private static Set<String> topics() {
@@ -123,22 +118,6 @@ class LostStateTest {
       return admin.listTopics().names().get();
     } catch (ExecutionException | InterruptedException e) {
       throw new AssertionError(e);
-    }
-  }
-
-  @Test
-  @Tag("modes")
-  void secondApplicationWritesNothingWhileTheFirstOneWorks(@TempDir Path state) throws Exception {
-    try (AggregatorService second = cluster.newAggregator("second", state)) {
-      second.start();
-      cluster.await("it has found the first", () -> !second.health().faults().isEmpty());
-      assertThat(second.health().faults().getFirst())
-          .contains("--application-id " + applicationId + " already work", "Stop them");
-
-      finish(cluster.define(TestRuns.tiny("twice", 2, BOTH).build()), "agent-0", "agent-1");
-
-      assertThat(second.health().alive()).isTrue();
-      assertThat(second.health().ready()).isFalse();
     }
   }
 

@@ -8,22 +8,14 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.service.ClusterOptions;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 
 /** {@code coppice workload}. */
 @Command(name = "workload", mixinStandardHelpOptions = true)
 public final class WorkloadCommand extends Subcommand {
-
-  @Option(
-      names = "--application-id",
-      paramLabel = "ID",
-      defaultValue = "${env:COPPICE_APPLICATION_ID}")
-  private String applicationId;
 
   @ArgGroup(exclusive = false)
   private ClusterOptions cluster = new ClusterOptions();
@@ -32,15 +24,12 @@ public final class WorkloadCommand extends Subcommand {
   protected void execute() throws InterruptedException {
     cluster.checkOperator();
     ClusterConfig config = cluster.open().cluster();
-    String id =
-        Objects.requireNonNullElse(
-            applicationId, AggregatorConfig.applicationId(config.topicPrefix()));
+    String id = AggregatorConfig.applicationId(config.topicPrefix());
     AggregatorGroup group = cluster.ask(admin -> AggregatorGroup.read(admin, config, id));
     AggregatorGroup.Instance unassigned = group.unassigned();
     if (group.instances().isEmpty()) {
       throw UserError.failed(
-          "No aggregator is running in the group %s: start one, or name another --application-id.",
-          id);
+          "No aggregator is running in the group %s: start one with 'coppice aggregator'.", id);
     }
     boolean rebalances =
         !unassigned.shardPartitions().isEmpty() || !unassigned.runPartitions().isEmpty();

@@ -22,12 +22,6 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  */
 final class KafkaSource implements RecordSource {
 
-  /**
-   * Limits how much is read ahead, because a service has one reader per run. A single record may be
-   * larger.
-   */
-  private static final int FETCH_BYTES = 4 << 20;
-
   private final ClusterConfig cluster;
   private final KafkaConsumer<String, byte[]> consumer;
 
@@ -40,8 +34,6 @@ final class KafkaSource implements RecordSource {
   KafkaSource(ClusterConfig cluster) {
     this.cluster = cluster;
     Map<String, Object> settings = cluster.reader();
-    settings.put("max.partition.fetch.bytes", FETCH_BYTES);
-    settings.put("fetch.max.bytes", FETCH_BYTES);
     settings.putIfAbsent("metric.reporters", ""); // most readers live for a moment only
     settings.putIfAbsent("enable.metrics.push", false);
     this.consumer =
