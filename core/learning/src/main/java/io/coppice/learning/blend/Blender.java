@@ -30,7 +30,12 @@ import java.util.stream.Stream;
  */
 public final class Blender {
 
-  private static final int MAX_TREES = 300;
+  /** The limit of trees grows with the rows, between these bounds. Early stopping takes fewer. */
+  private static final int LOWEST_TREE_LIMIT = 300;
+
+  private static final int HIGHEST_TREE_LIMIT = 1500;
+  private static final int ROWS_PER_TREE = 5;
+
   private static final int CHECK_EVERY = 10;
 
   /** Boosting stops after this many trees without a gain. */
@@ -195,7 +200,8 @@ public final class Blender {
     float[] logits = logits(booster.first(1), cells, new float[truth.length]);
     double lowest = loss(truth, answers(logits));
     int best = 0;
-    for (int grown = 1; grown <= Math.min(MAX_TREES, best + PATIENCE); grown++) {
+    int limit = Math.clamp(train.size() / ROWS_PER_TREE, LOWEST_TREE_LIMIT, HIGHEST_TREE_LIMIT);
+    for (int grown = 1; grown <= Math.min(limit, best + PATIENCE); grown++) {
       pause.run();
       logits(booster.grow(), cells, logits);
       double loss = grown % CHECK_EVERY == 0 ? loss(truth, answers(logits)) : lowest;
