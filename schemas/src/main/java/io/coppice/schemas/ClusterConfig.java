@@ -68,7 +68,9 @@ public record ClusterConfig(
         && !protocol.toString().equalsIgnoreCase("classic")
         && !HAS_WARNED.getAndSet(true)) {
       LoggerFactory.getLogger(ClusterConfig.class)
-          .warn("group.protocol={} is refused, so consumer groups use the classic one.", protocol);
+          .warn(
+              "group.protocol={} and its group.remote.assignor do not apply: Coppice needs classic groups.",
+              protocol);
     }
     settings.remove("group.remote.assignor");
     if ("OAUTHBEARER".equals(settings.get("sasl.mechanism"))) {

@@ -3,13 +3,17 @@ package io.coppice.schemas;
 import io.coppice.shaded.confluent.kafka.schemaregistry.ParsedSchema;
 import io.coppice.shaded.confluent.kafka.schemaregistry.avro.AvroSchema;
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.CachedSchemaRegistryClient;
+import io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.entities.SchemaReference;
 import io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.exceptions.RestClientException;
 import io.coppice.shaded.google.common.cache.Cache;
 import io.coppice.shaded.google.common.cache.CacheBuilder;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -73,14 +77,24 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     this(url, properties, ClusterConfig.DEFAULT_TOPIC_PREFIX);
   }
 
+  /** Creates a client for a partner's own topics, whose schemas may refer to other schemas. */
+  public static ConfluentSchemaRegistry withReferences(String url, Map<String, ?> properties) {
+    return new ConfluentSchemaRegistry(url, properties, ClusterConfig.DEFAULT_TOPIC_PREFIX, true);
+  }
+
   ConfluentSchemaRegistry(String url, Map<String, ?> properties, String topicPrefix) {
+    this(url, properties, topicPrefix, false);
+  }
+
+  private ConfluentSchemaRegistry(
+      String url, Map<String, ?> properties, String topicPrefix, boolean followsReferences) {
     this.submissionsSubject = Topic.SUBMISSIONS.name(topicPrefix) + "-value";
     this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
     this.mayRegister =
         !"false".equalsIgnoreCase(String.valueOf(properties.get(ClientConfigFile.AUTO_REGISTER)));
-    this.client = new AvroClient(url, settings);
+    this.client = new AvroClient(url, settings, followsReferences);
   }
 
   /** Looks the schema up first, so that most programs only need the right to read. */
@@ -235,10 +249,15 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   }
 
   /** Confluent's client reports a schema that it cannot parse like an outage. This one does not. */
-  private static final class AvroClient extends CachedSchemaRegistryClient {
+  private final class AvroClient extends CachedSchemaRegistryClient {
 
-    AvroClient(String url, Map<String, ?> settings) {
+    private static final int MAX_REFERENCES = 100;
+
+    private final boolean followsReferences;
+
+    AvroClient(String url, Map<String, ?> settings, boolean followsReferences) {
       super(url, CACHED_SCHEMAS, settings);
+      this.followsReferences = followsReferences;
     }
 
     @Override
@@ -248,15 +267,45 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       if (!type.equals(AvroSchema.TYPE)) {
         throw new UnusableSchemaException("its schema is " + type + ", not Avro");
       }
-      if (found.getReferences() != null && !found.getReferences().isEmpty()) {
-        throw new UnusableSchemaException("its schema has references to other schemas");
-      }
+      List<String> referenced = new ArrayList<>();
+      fetchAll(found.getReferences(), new HashSet<>(), referenced);
       try {
-        AvroSchema avro = new AvroSchema(found.getSchema());
+        Schema.Parser parser = new Schema.Parser();
+        referenced.stream().distinct().forEach(parser::parse);
+        AvroSchema avro =
+            new AvroSchema(
+                referenced.isEmpty()
+                    ? found.getSchema()
+                    : parser.parse(found.getSchema()).toString());
         new Schema.Parser().parse(avro.canonicalString()); // stricter than Confluent's parser
         return Optional.of(avro);
       } catch (RuntimeException | StackOverflowError _) {
         throw new UnusableSchemaException("its schema is not valid Avro");
+      }
+    }
+
+    /** Adds the texts of referenced schemas, each after those that it needs. */
+    private void fetchAll(List<SchemaReference> references, Set<String> seen, List<String> texts) {
+      for (SchemaReference reference :
+          Objects.requireNonNullElse(references, List.<SchemaReference>of())) {
+        if (!followsReferences || seen.size() > MAX_REFERENCES) {
+          throw new UnusableSchemaException("its schema has references to other schemas");
+        }
+        if (!seen.add(reference.getName())) {
+          continue;
+        }
+        try {
+          var found =
+              send(() -> getSchemaMetadata(reference.getSubject(), reference.getVersion(), true));
+          fetchAll(found.getReferences(), seen, texts);
+          texts.add(found.getSchema());
+        } catch (RestClientException e) {
+          throw e.getStatus() == NOT_FOUND
+              ? new UnusableSchemaException("its schema refers to one that the registry lacks")
+              : refused(e, "did not return the schema of " + reference.getSubject());
+        } catch (IOException e) {
+          throw unreachable(e);
+        }
       }
     }
 

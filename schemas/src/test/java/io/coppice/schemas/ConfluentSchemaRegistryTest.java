@@ -221,6 +221,34 @@ class ConfluentSchemaRegistryTest {
   }
 
   @Test
+  void followsNestedReferencesForAPartnersTopic() {
+    String record =
+        "{'schema': '{`type`:`record`,`name`:`%s`,`fields`:[{`name`:`x`,`type`:`%s`}]}'";
+    String reference = ", 'references': [{'name': '%2$s', 'subject': '%2$s', 'version': 1}]}";
+    Map.of(
+            "/schemas/ids/7",
+            (record + reference).formatted("Stay", "Lab"),
+            "/subjects/Lab",
+            (record + reference).formatted("Lab", "Crp"),
+            "/subjects/Crp",
+            record.formatted("Crp", "int") + "}")
+        .forEach(
+            (path, json) ->
+                server.createContext(
+                    path,
+                    exchange ->
+                        answer(
+                            exchange,
+                            200,
+                            json.replace("{'schema", "{'id': 7, 'version': 1, 'schema")
+                                .replace('\'', '"')
+                                .replace("`", "\\\""))));
+
+    assertThat(ConfluentSchemaRegistry.withReferences(url, Map.of()).schemaOf(7).toString())
+        .containsSubsequence("Stay", "Lab", "Crp", "int");
+  }
+
+  @Test
   void oneErrorDoesNotMakeASchemaUnusable() {
     serve("[\"runs-value\"]", 1);
     server.createContext(

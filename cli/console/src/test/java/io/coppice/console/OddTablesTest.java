@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -328,7 +329,6 @@ class OddTablesTest {
           {'op':'c','after':{%s}}       | {'op':'d','before':{%s}}      | ignore: [op]
           {'type':'insert','data':{%s}} | {'type':'delete','data':{%s}} | label: data.label
           {'Op':'I',%s}                 | {'Op':'U',%s}                 | label: label
-          {%s,'_fivetran_deleted':0}    | {%s,'_fivetran_deleted':1}    | label: label
           {%s}                          | null                          | label: label
           """)
   void aLogOfChangesIsRefused(String insert, String change, String yaml) throws IOException {
@@ -357,9 +357,24 @@ class OddTablesTest {
   }
 
   @Test
+  void decimalsInBase64NameDebeziumsSetting() throws IOException {
+    write(
+        "a.csv",
+        "crp,x,label",
+        200,
+        i ->
+            Base64.getEncoder().encodeToString(new byte[] {1, (byte) i})
+                + ","
+                + value()
+                + ","
+                + i % 2);
+    assertThat(check()).contains("decimal.handling.mode=double");
+  }
+
+  @Test
   void rowsThatMayBeErasedGetAWarning() throws IOException {
-    write("a.csv", "is_deleted,x,label", 200, i -> (i < 9) + "," + value() + "," + i % 2);
-    assertThat(check()).contains("Warning: Rows that is_deleted marks as deleted");
+    write("a.csv", "deleted,x,label", 200, i -> (i < 9) + "," + value() + "," + i % 2);
+    assertThat(check()).contains("Warning: Rows that deleted marks as deleted");
   }
 
   /** Babies come last, a flag has imputed values, costs have a long tail, and a class is rare. */

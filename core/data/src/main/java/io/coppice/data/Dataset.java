@@ -615,7 +615,8 @@ public final class Dataset {
 
   private Dataset labelledBy(DataSpec spec) {
     Dataset all = labelledBy(spec.label(), spec.target());
-    return all.with(all.samples, all.labels.without(samples.hasLabelGap(spec)));
+    return all.with(
+        all.samples, all.samples.labelsOf(spec, all.labels).without(samples.hasLabelGap(spec)));
   }
 
   /** Returns these samples with the label of a run, or of the training data. */

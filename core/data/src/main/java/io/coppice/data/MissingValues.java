@@ -9,10 +9,11 @@ import java.util.stream.Stream;
 /**
  * Cells that mean a missing value.
  *
- * @param words in lower case
+ * @param words that the owner has stated, in lower case
  * @param numbers that a table has instead of a value, such as -9999
+ * @param usual the words that tools write, as far as they are no categories here
  */
-public record MissingValues(Set<String> words, Set<Float> numbers) {
+public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> usual) {
 
   /** What tools write. A dash or 'none' may be a class, so they are not missing. */
   private static final Set<String> DEFAULT_WORDS =
@@ -37,7 +38,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
 
   /** The usual ones and others. */
   public static MissingValues with(List<String> own) {
-    Set<String> words = new HashSet<>(DEFAULT_WORDS);
+    Set<String> words = new HashSet<>();
     Set<Float> numbers = new HashSet<>();
     for (String text : own) {
       float number = Notation.POINT.number(text);
@@ -47,7 +48,19 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
         numbers.add(number);
       }
     }
-    return new MissingValues(Set.copyOf(words), Set.copyOf(numbers));
+    return new MissingValues(Set.copyOf(words), Set.copyOf(numbers), DEFAULT_WORDS);
+  }
+
+  /** Returns a copy in which listed categories, such as NA for North America, are values. */
+  public MissingValues except(List<String> categories) {
+    Set<String> others = new HashSet<>(usual);
+    categories.forEach(category -> others.remove(category.toLowerCase(Locale.ROOT)));
+    return new MissingValues(words, numbers, Set.copyOf(others));
+  }
+
+  /** Whether the owner has stated that this word means a missing value. */
+  public boolean isStated(String word) {
+    return !words.isEmpty() && words.contains(word.toLowerCase(Locale.ROOT));
   }
 
   /**
@@ -63,8 +76,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers) {
     if (text.isEmpty()) {
       return true;
     }
-    return (mayBeUsual(text) || words.size() > DEFAULT_WORDS.size())
-        && words.contains(text.toLowerCase(Locale.ROOT));
+    return isStated(text) || (mayBeUsual(text) && usual.contains(text.toLowerCase(Locale.ROOT)));
   }
 
   /** Whether a word of a category stands for a missing value. */

@@ -313,4 +313,9 @@ public interface Samples {
       scaling.apply(target, offset, plane);
     }
   }
+
+  /** The labels that were found, and those that only a run's list tells from missing values. */
+  default Labels labelsOf(DataSpec spec, Labels found) {
+    return found;
+  }
 }

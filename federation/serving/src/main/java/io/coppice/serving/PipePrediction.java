@@ -67,7 +67,8 @@ public final class PipePrediction {
     for (byte[] line; (good > 0 || bad < MAX_BROKEN) && (line = nextLine()) != null; ) {
       try {
         Optional<Map<String, Object>> record = records.parse(line);
-        Optional<Map<String, Object>> fields = record.map(predictor.reader::unwrap);
+        Optional<Map<String, Object>> fields =
+            record.map(parsed -> predictor.reader.unwrap(parsed, Map::of));
         Optional<Row> row = fields.map(predictor.reader::read);
         good += row.filter(own -> own.absent().size() <= own.cells().size()).isPresent() ? 1 : 0;
         bad +=
@@ -165,7 +166,12 @@ public final class PipePrediction {
       return Optional.of(Answer.broken("is longer than 1 MB"));
     }
     try {
-      return records.parse(line).map(fields -> predictor.answer(fields, windows, NO_KEY, number));
+      return records
+          .parse(line)
+          .map(
+              fields ->
+                  predictor.answer(
+                      predictor.reader.unwrap(fields, Map::of), windows, NO_KEY, number));
     } catch (DataFormatException e) {
       return Optional.of(Answer.broken(e.getMessage()));
     }

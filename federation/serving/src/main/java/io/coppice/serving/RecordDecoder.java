@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import static io.coppice.data.table.ChangeLog.KEY;
 import static io.coppice.data.table.TextRecords.HEADER;
 
 import io.coppice.common.user.DataFormatException;
@@ -12,6 +13,7 @@ import io.coppice.schemas.SchemaRegistry.UnusableSchemaException;
 import io.coppice.schemas.WrittenSchema;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
@@ -27,9 +29,6 @@ import org.apache.avro.io.DecoderFactory;
  * phrase about the record; after a {@link RegistryException}, the record is not at fault.
  */
 final class RecordDecoder {
-
-  /** The column of a key that has no fields. */
-  static final String KEY = "kafka_key";
 
   /** A parsed row needs many times its size in memory. */
   private static final int MAX_ROW_BYTES = 2_000_000;
@@ -47,7 +46,7 @@ final class RecordDecoder {
     Map<String, String> properties = topic.config().registry();
     registry =
         Optional.ofNullable(properties.get("schema.registry.url"))
-            .map(url -> new ConfluentSchemaRegistry(url, properties));
+            .map(url -> ConfluentSchemaRegistry.withReferences(url, properties));
   }
 
   /** The fields of a value. Nested ones are called {@code user.age}. */
@@ -77,6 +76,14 @@ final class RecordDecoder {
       }
     }
     return Map.of(KEY, AvroRows.text(key));
+  }
+
+  /** Whether a value is Avro, or JSON in Connect's envelope. Only such a one lists empty fields. */
+  static boolean hasSchema(byte[] value) {
+    String start = new String(value, 0, Math.min(value.length, 16), StandardCharsets.ISO_8859_1);
+    return isFramed(value)
+        ? TextRecords.framedJson(value).isEmpty()
+        : start.startsWith("{\"schema\"");
   }
 
   private static boolean isFramed(byte[] bytes) {

@@ -68,13 +68,14 @@ public final class RecordPredictor {
   }
 
   /**
+   * @param fields from {@link RowReader#unwrap}
    * @param key as in {@link RowWindows#add}
    * @param position in the stream
    * @throws DataFormatException with a phrase about the record, if it does not fit the model
    */
   Answer answer(
-      Map<String, Object> record, RowWindows windows, Optional<String> key, long position) {
-    Map<String, Object> fields = reader.unwrap(record);
+      Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
+
     Row row = reader.read(fields);
     if (!row.absent().isEmpty() && told.add("absent")) {
       err.println(Diagnostic.warning("missing-fields", advice(fields)));

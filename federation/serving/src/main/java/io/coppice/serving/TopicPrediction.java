@@ -376,13 +376,23 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
           record.key() == null
               ? Optional.of("").filter(_ -> source.partitions() == 1)
               : Optional.of(window == 1 ? "" : Arrays.toString(record.key()));
-      return predictor.answer(fields, windows, key, record.offset());
+      return predictor.answer(
+          predictor.reader.unwrap(fields, () -> keyFields(record)), windows, key, record.offset());
     } catch (DataFormatException e) {
       return reject(record, e.getMessage());
     } catch (RegistryException | UserError e) {
       throw e; // the record is not at fault, so it waits
     } catch (RuntimeException | StackOverflowError e) {
       return reject(record, "has caused an unexpected " + e.getClass().getSimpleName());
+    }
+  }
+
+  /** Most models read nothing from the key. The others mark an answer whose column is missing. */
+  private Map<String, Object> keyFields(ConsumerRecord<byte[], byte[]> record) {
+    try {
+      return record.key() == null ? Map.of() : decoder.key(record.key());
+    } catch (DataFormatException _) {
+      return Map.of();
     }
   }
 

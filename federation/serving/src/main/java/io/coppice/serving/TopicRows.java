@@ -10,15 +10,17 @@ import io.coppice.data.table.ChangeLog.Change;
 import io.coppice.data.table.TextRecords;
 import io.coppice.serving.TopicSnapshot.Rows;
 import java.io.UncheckedIOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -29,6 +31,11 @@ final class TopicRows {
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
+  private static final Pattern STRUCT_FIELD = Pattern.compile("[{,](\\w+)=");
+  private static final String NEW_TOPIC = "write a fresh snapshot of the table into a new topic";
+  private static final String WITH_KEYS =
+      "give the records keys, as with Debezium's message.key.columns, and " + NEW_TOPIC;
+
   /** Debezium writes this for a large value that an update has not changed. */
   private static final String UNAVAILABLE = "__debezium_unavailable_value";
 
@@ -36,10 +43,18 @@ final class TopicRows {
    * @param json null for a deletion or a broken record
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Entry(int partition, long offset, boolean deletes, byte @Nullable [] json) {}
+  private record Entry(int partition, long offset, boolean deletes, byte @Nullable [] json) {
+    boolean isBroken() {
+      return !deletes && json == null;
+    }
+  }
+
+  /** The columns of the table at a time, in milliseconds since the epoch. */
+  private record Header(long millis, Set<String> columns) {}
 
   private final String topic;
   private final Rows mode;
+  private final int partitions;
   private final RecordDecoder decoder;
 
   /** The last record of each key. With {@link Rows#all}, only deletions. */
@@ -47,68 +62,140 @@ final class TopicRows {
 
   private final List<Entry> events = new ArrayList<>();
 
-  /** The titles of the keys' fields. A topic may have keys of several schemas. */
-  private final Set<Set<String>> keyTitles = new HashSet<>();
+  /** The titles of the keys' fields, oldest first. They change with a table's primary key. */
+  private final Set<Set<String>> keyTitles = new LinkedHashSet<>();
 
-  /** Reading continues after a refusal, because later records may erase rows. */
+  /** By partition, the last record that lists all columns. */
+  private final Map<Integer, Header> headers = new HashMap<>();
+
+  /** The columns that any such record has listed. */
+  private final Set<String> listedColumns = new TreeSet<>();
+
+  /** The table's own columns that have marked a row as deleted. They could be meant as data. */
+  private final Set<String> markers = new TreeSet<>();
+
+  /** Reading continues after a refusal, because a later truncation may end its cause. */
   private Optional<UserError> refusal = Optional.empty();
 
   private Optional<String> firstFault = Optional.empty();
   private boolean hasUpdates;
   private boolean isTruncated;
+  private boolean hasKeylessTombstone;
+  private long withoutKey;
+  private long newestMillis;
 
-  TopicRows(OwnTopic topic, Rows mode) {
+  TopicRows(OwnTopic topic, Rows mode, int partitions) {
     this.topic = topic.name();
     this.mode = mode;
+    this.partitions = partitions;
     decoder =
         new RecordDecoder(topic, why -> UserError.badInput("The topic %s %s.", topic.name(), why));
   }
 
   void add(ConsumerRecord<byte[], byte[]> record) {
-    Map<String, Object> keyFields = keyOf(record);
-    Map<String, String> key = texts(keyFields);
-    keyTitles.add(key.keySet());
-    Entry earlier = byKey.get(key);
+    Map<String, Object> key = keyOf(record);
     Change change = Change.DELETE;
     byte[] json = null;
     try {
       if (record.value() != null && record.value().length > 0) {
         Map<String, Object> fields = decoder.value(record.value());
         change = ChangeLog.change(fields);
-        json = change.erases() ? null : json(ChangeLog.row(fields), keyFields, earlier);
+        if (change.erases()) {
+          markers.addAll(ChangeLog.ownMarkers(fields));
+        }
+        json = change.erases() ? null : json(row(record, fields, key));
+      } else if (record.key() == null) {
+        hasKeylessTombstone |= record.value() == null;
+        throw new DataFormatException("is empty");
       }
     } catch (DataFormatException e) {
       change = Change.INSERT;
-      firstFault = firstFault.or(() -> Optional.of(place(record) + " " + e.getMessage()));
+      noteFault(record, e.getMessage());
     }
     hasUpdates |= change == Change.UPDATE;
-    isTruncated |= change == Change.TRUNCATE;
     Entry entry = new Entry(record.partition(), record.offset(), change.erases(), json);
-    if (mode == Rows.all && !entry.deletes) {
+    if (change == Change.TRUNCATE) {
+      truncate(record);
+    } else if (mode == Rows.all && !entry.deletes) {
       events.add(entry);
+    } else if (!key.isEmpty()) {
+      put(record, key, entry);
+    } else if (change == Change.INSERT) {
+      withoutKey++;
+      noteFault(record, "has no key");
       return;
+    } else {
+      refuse(record, "changes a row, but has no readable key; " + WITH_KEYS);
+    }
+    if (!entry.isBroken()) {
+      newestMillis = Math.max(newestMillis, record.timestamp());
+    }
+  }
+
+  private void put(ConsumerRecord<?, ?> record, Map<String, Object> key, Entry entry) {
+    Entry earlier = byKey.put(texts(key), entry);
+    if (!entry.isBroken()) {
+      keyTitles.add(titles(key));
     }
     if (mode == Rows.all) {
       refuse(record, "deletes a row, so --rows all would train on it; use --rows latest");
-    } else if (key.isEmpty()) {
-      refuse(record, "has no key, so --rows latest cannot tell which rows it replaces");
+    } else if (keyTitles.size() > 1) {
+      refuse(
+          record,
+          "has the key %s, but others have %s, so erased rows would stay; %s"
+              .formatted(titles(key), keyTitles.iterator().next(), NEW_TOPIC));
     } else if (earlier != null && earlier.partition != entry.partition) {
       refuse(
           record,
-          "has a key that is also in partition %d, so --rows latest cannot tell which is later"
-              .formatted(earlier.partition));
-      entry = earlier.deletes ? earlier : entry;
+          "has a key that is also in partition %d, so --rows latest cannot tell which is later; %s"
+              .formatted(earlier.partition, NEW_TOPIC));
     }
-    byKey.put(key, entry);
   }
 
+  /** Connect's StringConverter hides a key's fields in a text such as {@code Struct{id=7}}. */
+  private static Set<String> titles(Map<String, Object> key) {
+    if (key.get(ChangeLog.KEY) instanceof String text && text.startsWith("Struct{")) {
+      return STRUCT_FIELD
+          .matcher(text)
+          .results()
+          .map(field -> field.group(1))
+          .collect(Collectors.toCollection(TreeSet::new));
+    }
+    return new TreeSet<>(key.keySet());
+  }
+
+  private void truncate(ConsumerRecord<?, ?> record) {
+    isTruncated = true;
+    if (partitions > 1) {
+      refuse(record, "truncates the table, but several partitions have no order; " + NEW_TOPIC);
+      return;
+    }
+    byKey.clear();
+    events.clear();
+    keyTitles.clear();
+    listedColumns.clear();
+    refusal = Optional.empty();
+    firstFault = Optional.empty();
+    hasKeylessTombstone = false;
+    withoutKey = 0;
+  }
+
+  /** An unreadable key may hide a correction or an erasure. */
   private Map<String, Object> keyOf(ConsumerRecord<byte[], byte[]> record) {
     try {
-      return record.key() == null ? Map.of() : decoder.key(record.key());
+      return record.key() == null || record.key().length == 0
+          ? Map.of()
+          : decoder.key(record.key());
     } catch (DataFormatException e) {
-      refuse(record, "has a key that " + e.getMessage());
+      refuse(
+          record,
+          "has a key that %s; check the registry, or %s".formatted(e.getMessage(), NEW_TOPIC));
       return Map.of();
     }
+  }
+
+  private void noteFault(ConsumerRecord<?, ?> record, String what) {
+    firstFault = firstFault.or(() -> Optional.of(place(record) + " " + what));
   }
 
   private static Map<String, String> texts(Map<String, Object> fields) {
@@ -117,22 +204,55 @@ final class TopicRows {
         .collect(Collectors.toUnmodifiableMap(Map.Entry::getKey, f -> f.getValue().toString()));
   }
 
-  /** The key's fields become columns, because they may be all that names the person. */
-  private static byte[] json(
-      Map<String, Object> fields, Map<String, Object> key, @Nullable Entry earlier) {
-    Map<String, Object> row = new LinkedHashMap<>(fields);
+  private Map<String, Object> row(
+      ConsumerRecord<byte[], byte[]> record, Map<String, Object> fields, Map<String, Object> key) {
+    Map<String, Object> row = ChangeLog.row(fields, key, _ -> false);
+    row.keySet().removeIf(title -> ChangeLog.isMetadata(title) && !key.containsKey(title));
+    // Other producers omit empty fields, so a missing one would say nothing.
+    boolean listsColumns = ChangeLog.isEvent(fields) || RecordDecoder.hasSchema(record.value());
+    if (listsColumns && (mode == Rows.all || !key.isEmpty())) {
+      Set<String> columns =
+          row.keySet().stream()
+              .map(TopicRows::column)
+              .filter(column -> !column.equals(ChangeLog.KEY))
+              .collect(Collectors.toSet());
+      headers.put(record.partition(), new Header(record.timestamp(), columns));
+      listedColumns.addAll(columns);
+    }
     if (row.containsValue(UNAVAILABLE)) {
+      Entry earlier = byKey.get(texts(key));
       Map<String, Object> before =
           earlier == null || earlier.json == null ? Map.of() : TextRecords.json(earlier.json);
       row.replaceAll((title, value) -> UNAVAILABLE.equals(value) ? before.get(title) : value);
     }
-    key.forEach(
-        (title, value) -> {
-          Object own = row.putIfAbsent(title, value);
-          if (own != null && !own.toString().equals(String.valueOf(value))) {
-            row.put(besideValue(title), value);
-          }
-        });
+    return row;
+  }
+
+  /** The source's column behind a title. Its nested fields come and go with its value. */
+  private static String column(String title) {
+    int dot = title.indexOf('.');
+    return dot < 0 ? title : title.substring(0, dot);
+  }
+
+  /** The columns that the newest record no longer has. */
+  private List<String> droppedColumns() {
+    Set<String> newest =
+        headers.values().stream()
+            .max(
+                Comparator.comparingLong(Header::millis)
+                    .thenComparing(header -> -header.columns.size()))
+            .map(Header::columns)
+            .orElse(Set.of());
+    return listedColumns.stream().filter(column -> !newest.contains(column)).toList();
+  }
+
+  private static byte[] without(List<String> columns, byte[] json) {
+    Map<String, Object> row = TextRecords.json(json);
+    row.keySet().removeIf(title -> columns.contains(column(title)));
+    return json(row);
+  }
+
+  private static byte[] json(Map<String, Object> row) {
     try {
       return JSON.writeValueAsBytes(row);
     } catch (JsonProcessingException e) {
@@ -141,7 +261,7 @@ final class TopicRows {
   }
 
   private static String besideValue(String title) {
-    return RecordDecoder.KEY + "." + title;
+    return ChangeLog.KEY + "." + title;
   }
 
   private void refuse(ConsumerRecord<?, ?> record, String why) {
@@ -165,16 +285,29 @@ final class TopicRows {
     if (refusal.isPresent()) {
       throw refusal.get();
     }
+    if (hasKeylessTombstone && byKey.isEmpty()) {
+      throw UserError.badInput("%s deletes rows, but has no keys; %s.", topic, WITH_KEYS);
+    }
+    if (withoutKey > 0 && byKey.isEmpty()) {
+      throw UserError.badInput("%s has no keys; if each record is a row, use --rows all.", topic);
+    }
+    List<String> dropped = droppedColumns();
     List<byte[]> rows =
         entries()
             .filter(entry -> entry.json != null)
             .sorted(Comparator.comparingInt(Entry::partition).thenComparingLong(Entry::offset))
-            .map(Entry::json)
+            .map(entry -> dropped.isEmpty() ? entry.json : without(dropped, entry.json))
             .toList();
     if (rows.isEmpty() && entries().findAny().isPresent()) {
       throw UserError.badInput("No record can be used. %s.", firstFault.orElseThrow());
     }
     return rows;
+  }
+
+  /** When the newest usable record was written; now, if no record tells that. */
+  Instant newest() {
+    long now = System.currentTimeMillis();
+    return Instant.ofEpochMilli(newestMillis > 0 ? Math.min(newestMillis, now) : now);
   }
 
   long deletedKeys() {
@@ -183,7 +316,7 @@ final class TopicRows {
 
   List<Diagnostic> warnings() {
     List<Diagnostic> warnings = new ArrayList<>();
-    long broken = entries().filter(entry -> entry.json == null).count();
+    long broken = withoutKey + entries().filter(Entry::isBroken).count();
     if (broken > 0) {
       warnings.add(
           Diagnostic.warning(
@@ -191,6 +324,21 @@ final class TopicRows {
               "Rows whose record is broken are left out: %,d. %s.",
               broken,
               firstFault.orElseThrow()));
+    }
+    if (!droppedColumns().isEmpty()) {
+      warnings.add(
+          Diagnostic.warning(
+              "dropped-columns",
+              "The newest record of %s lacks these columns, so they are left out: %s.",
+              topic,
+              String.join(", ", droppedColumns())));
+    }
+    if (!markers.isEmpty()) {
+      warnings.add(
+          Diagnostic.warning(
+              "deleted-rows",
+              "Rows that %s marks as deleted are left out. If they are not erased, rename that field.",
+              String.join(" or ", markers)));
     }
     if (hasUpdates && mode == Rows.all) {
       warnings.add(
@@ -202,21 +350,15 @@ final class TopicRows {
     return warnings;
   }
 
-  /**
-   * Whether a row of an earlier snapshot is known to be erased.
-   *
-   * @param isComplete whether the whole topic was read. Its tombstone may have expired, so a
-   *     missing key then counts, too, unless some record had no readable key
-   */
-  boolean isErased(Map<String, Object> row, boolean isComplete) {
+  /** Whether the records so far may have erased a row of an earlier snapshot. */
+  boolean mayHaveErased(Map<String, Object> row) {
     List<Entry> found = new ArrayList<>();
-    for (Set<String> titles : keyTitles) {
+    for (Set<String> titles :
+        row.containsKey(ChangeLog.KEY) ? Set.of(Set.of(ChangeLog.KEY)) : keyTitles) {
       Map<String, Object> key = new HashMap<>();
       titles.forEach(title -> key.put(title, row.getOrDefault(besideValue(title), row.get(title))));
       Optional.of(texts(key)).filter(own -> !own.isEmpty()).map(byKey::get).ifPresent(found::add);
     }
-    return isTruncated
-        || found.stream().anyMatch(Entry::deletes)
-        || (found.isEmpty() && isComplete && mode == Rows.latest && !byKey.containsKey(Map.of()));
+    return isTruncated || refusal.isPresent() || found.stream().anyMatch(Entry::deletes);
   }
 }

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import java.util.zip.ZipException;
 
 /** A file has the wrong content. The message is one sentence for the user and names the file. */
-public final class DataFormatException extends IllegalArgumentException {
+public class DataFormatException extends IllegalArgumentException {
 
   /** A path keeps only one slash of a URL's two. Connection strings have none. */
   private static final Pattern ADDRESS =

@@ -111,7 +111,10 @@ public record StatisticsQuery(DataSpec spec) {
         .map(
             group ->
                 gaps.numbers().contains(group.number())
-                        || group.word().filter(gaps::contain).isPresent()
+                        || group
+                            .word()
+                            .filter(word -> gaps.except(List.of(word)).contain(word))
+                            .isPresent()
                     ? new ValueGroup(Float.NaN, Optional.of(""), group.rows())
                     : group)
         .toList();

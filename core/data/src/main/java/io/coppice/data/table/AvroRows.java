@@ -5,6 +5,7 @@ import java.io.EOFException;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -64,15 +65,19 @@ public final class AvroRows {
   /** Adds the records of a container file to a table. */
   static void read(Path file, List<String> columns, Table table) {
     table.begin(file, file + ": row ", columns);
-    int before = table.rows();
+    long[] number = {0};
     forEach(
         file,
         () -> {},
         row -> {
+          number[0]++;
+          if (table.skipsDeleted(c -> row.get(columns.get(c)))) {
+            return;
+          }
           for (int c = 0; c < columns.size(); c++) {
             table.add(c, row.get(columns.get(c)));
           }
-          table.endRow(table.rows() - before + 1L);
+          table.endRow(number[0]);
         });
   }
 
@@ -124,6 +129,8 @@ public final class AvroRows {
       type.getTypes().stream()
           .filter(own -> value == null ? !own.isNullable() : own == branch(type, value))
           .forEach(own -> add(cells, name, own, value, missing));
+    } else if (type.getFullName().equals(ConnectEnvelope.VARIABLE_DECIMAL)) {
+      cells.put(name, value == null ? null : cell(decimal((GenericRecord) value)));
     } else if (type.getType() == Schema.Type.RECORD) {
       List<Schema> around =
           value == null ? Stream.concat(missing.stream(), Stream.of(type)).toList() : missing;
@@ -137,6 +144,17 @@ public final class AvroRows {
     } else if (type.getType() != Schema.Type.MAP) {
       cells.put(name, cell(converted(type, value)));
     }
+  }
+
+  private static BigDecimal decimal(GenericRecord parts) {
+    return new BigDecimal(
+        new BigInteger(bytes((ByteBuffer) parts.get("value"))), (Integer) parts.get("scale"));
+  }
+
+  private static byte[] bytes(ByteBuffer buffer) {
+    byte[] copy = new byte[buffer.remaining()];
+    buffer.duplicate().get(copy);
+    return copy;
   }
 
   private static Schema branch(Schema union, Object value) {
@@ -165,11 +183,7 @@ public final class AvroRows {
       case BigDecimal id when id.scale() == 0 && id.precision() > 15 -> id.toBigInteger();
       case BigDecimal number -> number.doubleValue();
       case Number _, Boolean _ -> value;
-      case ByteBuffer bytes -> {
-        byte[] copy = new byte[bytes.remaining()];
-        bytes.duplicate().get(copy);
-        yield text(copy);
-      }
+      case ByteBuffer buffer -> text(bytes(buffer));
       case GenericFixed fixed -> text(fixed.bytes());
       default -> value.toString();
     };

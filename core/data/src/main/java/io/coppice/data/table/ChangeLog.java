@@ -1,9 +1,12 @@
 package io.coppice.data.table;
 
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.MissingValues;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
@@ -31,9 +34,22 @@ public final class ChangeLog {
       oneOf("__deleted|__op|_change_type|__\\$operation|metadata\\$action");
 
   /** Fivetran, Airbyte and similar tools keep a deleted row, and mark it. */
-  private static final Predicate<String> SOFT_DELETE = oneOf("(_\\w*|is_?)?deleted(_?at)?");
+  private static final Predicate<String> SOFT_DELETE =
+      oneOf("((.*\\.)?_\\w*|is_?)deleted(_?at)?|deleted_?at");
 
-  private static final Predicate<String> NOT_DELETED = oneOf("false|f|no|n|0");
+  /** Some tables have an impossible date where nothing was deleted. */
+  private static final Predicate<String> NOT_DELETED =
+      oneOf("false|f|no|n|0([.,]0+)?|nat|(000[01]-|(1900|1970)-01-01|9999-).*");
+
+  private static final MissingValues MISSING = MissingValues.with(List.of());
+
+  /** Connect writes a decimal's digits like this. Longer values are hashes or identifiers. */
+  private static final Predicate<String> BASE64 =
+      oneOf("([a-z0-9+/]{4}){0,2}[a-z0-9+/]{2}([a-z0-9+/][a-z0-9+/=]|==)");
+
+  /** The column of a key that has no fields. */
+  public static final String KEY = "kafka_key";
+
   private static final Predicate<String> OPERATION = oneOf("_*(cdc_?)?op(eration)?(_?type)?");
   private static final Predicate<String> EVENT = oneOf("(change_?)?type|action|kind|eventname");
   private static final Predicate<String> INSERT =
@@ -62,7 +78,7 @@ public final class ChangeLog {
    * Checks training or test data. Ignored columns count, because ignoring them only hides the
    * fault.
    *
-   * @throws DataFormatException if the table has changes, or rows that a tool marked as deleted
+   * @throws DataFormatException if the table has changes
    */
   static void check(Table table) {
     boolean hasImages = table.allColumns().stream().map(Column::title).anyMatch(IMAGE);
@@ -72,8 +88,7 @@ public final class ChangeLog {
       if (MARKER.test(name)) {
         throw refusal(table.file(), "the column " + title, "");
       }
-      if (table.options().keep().contains(title)
-          || table.options().label().filter(title::equalsIgnoreCase).isPresent()) {
+      if (table.options().isChosen(title)) {
         continue;
       }
       if (holdsOperations(column, name, hasImages)) {
@@ -82,20 +97,46 @@ public final class ChangeLog {
             "the column " + title,
             hasImages ? "" : " If it is a feature, add 'keep: [" + title + "]' to data.yaml.");
       }
-      int deleted = SOFT_DELETE.test(name) ? column.filled() - column.count(NOT_DELETED) : 0;
-      if (deleted > 0 && name.startsWith("_")) {
-        throw new DataFormatException(
-            "%s has rows that %s marks as deleted. Export only the table's current rows.",
-            table.file(), title);
-      }
+      // These may as well be features: a count of deleted lines, or a field of another table.
       table
           .notes()
           .warnIf(
-              deleted > 0,
+              (name.equalsIgnoreCase("deleted") || isDeletionMarker(name))
+                  && column.count(ChangeLog::meansDeleted) > 0,
               "deleted-rows",
-              "Rows that %s marks as deleted are used like all others. If they were erased, export the table without them.",
+              "Rows that %s marks as deleted are used like all others. If they were erased, call the column is_deleted.",
               title);
+      if (!table.isHidden(title) && holdsBase64(column)) {
+        table
+            .notes()
+            .warnItem(
+                "base64-decimals",
+                "These columns look like decimals in Base64, which are unreadable without a schema: %s. Set decimal.handling.mode=double in Debezium, and take a fresh snapshot.",
+                title);
+      }
     }
+  }
+
+  private static boolean holdsBase64(Column column) {
+    return column.dictionary().stream().skip(1).allMatch(BASE64)
+        && column.count(
+                word ->
+                    word.endsWith("=")
+                        || (word.contains("+")
+                            && !column.isNumber()
+                            && column.different() >= ColumnRole.MANY))
+            > 0;
+  }
+
+  /** Whether a column with this title marks rows as deleted. */
+  static boolean isDeletionMarker(String title) {
+    return SOFT_DELETE.test(title) && !title.startsWith("before.");
+  }
+
+  /** Whether a cell of such a column does so. It may be null. */
+  static boolean meansDeleted(Object cell) {
+    String text = Objects.toString(cell, "").strip();
+    return !MISSING.contain(text) && !MissingValues.isNoNumber(text) && !NOT_DELETED.test(text);
   }
 
   private static boolean holdsOperations(Column column, String name, boolean hasImages) {
@@ -126,15 +167,32 @@ public final class ChangeLog {
   }
 
   /**
-   * The new row in one of Debezium's change events. Any other record is returned as it is.
+   * Turns a record into a row, for training and for predictions. Of a change event from Debezium,
+   * it takes the new row. The key's fields become columns, too, because the value may lack them.
    *
-   * @param isRead whether the model reads a field under this title
+   * @param fields of the record's value
+   * @param key the fields of its key. One that differs from the value's is called {@code
+   *     kafka_key.TITLE}
+   * @param isRead whether a model reads a field under this title, which then marks no deletion
    * @throws DataFormatException with a phrase about the record, if it deletes its row
    */
-  static Map<String, Object> newRow(Map<String, Object> fields, Predicate<String> isRead) {
-    if (change(fields).erases()) {
+  public static Map<String, Object> row(
+      Map<String, Object> fields, Map<String, Object> key, Predicate<String> isRead) {
+    if (change(fields, isRead).erases()) {
       throw new DataFormatException("deletes its row");
     }
+    Map<String, Object> row = new LinkedHashMap<>(newRow(fields, isRead));
+    key.forEach(
+        (title, value) -> {
+          Object own = row.putIfAbsent(title, value);
+          if (own != null && !own.toString().equals(String.valueOf(value))) {
+            row.put(KEY + "." + title, value);
+          }
+        });
+    return row;
+  }
+
+  private static Map<String, Object> newRow(Map<String, Object> fields, Predicate<String> isRead) {
     if (!isEvent(fields)
         || fields.keySet().stream()
             .anyMatch(title -> title.startsWith(AFTER) && isRead.test(title))) {
@@ -150,17 +208,20 @@ public final class ChangeLog {
     return row.isEmpty() ? fields : row;
   }
 
-  /** The row of a record that erases nothing, without Debezium's envelope and markers. */
-  public static Map<String, Object> row(Map<String, Object> fields) {
-    Map<String, Object> row = new LinkedHashMap<>(newRow(fields, _ -> false));
-    row.keySet().removeIf(title -> title.startsWith("__") && ADDED.test(title));
-    return row;
+  /** Whether Debezium has added this field to a flattened event. */
+  public static boolean isMetadata(String title) {
+    return title.startsWith("__") && ADDED.test(title);
   }
 
-  /** Reads Debezium's markers, in an event or in a flattened one. */
+  /** Reads the markers of Debezium and similar tools, in an event or in a flattened one. */
   public static Change change(Map<String, Object> fields) {
+    return change(fields, _ -> false);
+  }
+
+  private static Change change(Map<String, Object> fields, Predicate<String> isRead) {
     String operation = String.valueOf(fields.get(isEvent(fields) ? "op" : "__op"));
-    if (DELETE.test(operation) || fields.entrySet().stream().anyMatch(ChangeLog::marksDeletion)) {
+    if (DELETE.test(operation)
+        || fields.entrySet().stream().anyMatch(field -> marksDeletion(field, isRead))) {
       return Change.DELETE;
     }
     return operation.equals("t")
@@ -168,20 +229,27 @@ public final class ChangeLog {
         : CHANGE.test(operation) ? Change.UPDATE : Change.INSERT;
   }
 
-  /** {@link #row} drops these fields, so no later check would see them. */
-  private static boolean marksDeletion(Map.Entry<String, Object> field) {
-    String title = field.getKey();
-    String name = title.startsWith(AFTER) ? title.substring(AFTER.length()) : title;
-    if (!name.startsWith("__") || field.getValue() == null) {
-      return false;
-    }
-    String value = field.getValue().toString().strip();
-    return SOFT_DELETE.test(name)
-        ? !value.isEmpty() && !NOT_DELETED.test(value)
-        : OPERATION.test(name) && DELETE.test(value);
+  /** The fields that mark a record as deleted, except those that a tool has added. */
+  public static List<String> ownMarkers(Map<String, Object> fields) {
+    return fields.entrySet().stream()
+        .filter(field -> !field.getKey().startsWith("_") && marksDeletion(field, _ -> false))
+        .map(Map.Entry::getKey)
+        .toList();
   }
 
-  private static boolean isEvent(Map<String, Object> fields) {
+  private static boolean marksDeletion(Map.Entry<String, Object> field, Predicate<String> isRead) {
+    String title = field.getKey();
+    String name = title.startsWith(AFTER) ? title.substring(AFTER.length()) : title;
+    if (isDeletionMarker(name)) {
+      return meansDeleted(field.getValue()) && !isRead.test(name);
+    }
+    return name.startsWith("__")
+        && OPERATION.test(name)
+        && DELETE.test(String.valueOf(field.getValue()).strip());
+  }
+
+  /** Whether these are the fields of one of Debezium's change events. */
+  public static boolean isEvent(Map<String, Object> fields) {
     return fields.get("op") instanceof String operation
         && (INSERT.or(CHANGE).test(operation) || operation.equals("t"))
         && fields.keySet().stream()

@@ -1,11 +1,13 @@
 package io.coppice.data.table;
 
 import io.coppice.common.random.SplitMix64;
+import io.coppice.data.Feature;
 import io.coppice.data.MissingValues;
 import io.coppice.data.Notation;
 import io.coppice.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
 import java.util.List;
@@ -14,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.DoublePredicate;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -78,6 +81,9 @@ final class Column {
   private Optional<AgreedSchema.Guess> agreed = Optional.empty();
   private MissingValues missingValues = MissingValues.with(List.of());
   private boolean isKept;
+
+  /** The rows whose word was taken for a missing value, such as NA. A run may list that word. */
+  private final Map<String, BitSet> guessedMissing = new HashMap<>();
 
   /** Null until somebody asks, too. */
   private Set<Float> codes;
@@ -194,12 +200,39 @@ final class Column {
 
   /** A copy with other words, and the same role. */
   Column translated(UnaryOperator<String> mapping) {
-    Column copy = new Column(title, true);
     List<String> mapped = dictionary.stream().map(mapping).toList();
+    return withWords(row -> mapped.get(word(row)));
+  }
+
+  /** This column as a run with these categories reads it: none of them is a missing value. */
+  Column listing(List<String> categories) {
+    if (guessedMissing.isEmpty() || !hasWords()) {
+      return this;
+    }
+    List<String> listed =
+        guessedMissing.keySet().stream().filter(new Vocabulary(categories)::contains).toList();
+    return listed.isEmpty()
+        ? this
+        : withWords(
+            row ->
+                listed.stream()
+                    .filter(word -> guessedMissing.get(word).get(row))
+                    .findAny()
+                    .orElse(text(row)));
+  }
+
+  /** This column as a run with this feature reads it. */
+  Column readAs(Feature feature) {
+    return feature instanceof Feature.Category category ? listing(category.values()) : this;
+  }
+
+  private Column withWords(IntFunction<String> wordOfRow) {
+    Column copy = new Column(title, true);
     for (int row = 0; row < size; row++) {
-      String word = mapped.get(word(row));
+      String word = wordOfRow.apply(row);
       copy.add(word, word.equals(text(row)) ? numbers[row] : Notation.POINT.number(word));
     }
+    copy.guessedMissing.putAll(guessedMissing);
     copy.name = name;
     copy.declared = declared;
     copy.agreed = agreed;
@@ -242,6 +275,14 @@ final class Column {
     missing += text.isEmpty() ? 1 : 0;
     hasCodes |= isCode(text);
     size++;
+  }
+
+  /** Adds a cell whose text means a missing value. */
+  void addMissing(String text, float number) {
+    if (!text.isEmpty() && Float.isNaN(number) && !missingValues.isStated(text)) {
+      guessedMissing.computeIfAbsent(text, _ -> new BitSet()).set(size);
+    }
+    add("", Float.NaN);
   }
 
   private int newWord(String text, float number) {
@@ -334,6 +375,11 @@ final class Column {
     if (original != this) {
       original.reorder(rows);
     }
+    guessedMissing.replaceAll(
+        (_, old) ->
+            IntStream.range(0, rows.length)
+                .filter(i -> old.get(rows[i]))
+                .collect(BitSet::new, BitSet::set, BitSet::or));
     float[] before = numbers.clone();
     for (int i = 0; i < rows.length; i++) {
       numbers[i] = before[rows[i]];

@@ -62,7 +62,10 @@ record ColumnSchema(
                 && range.stream().allMatch(Double::isFinite)),
         "its range must be two ascending numbers, such as [0, 120].");
     // A guessed schema lists a code as a value, and its owner then only adds the gap.
-    values = values.stream().filter(Predicate.not(MissingValues.with(gaps)::contain)).toList();
+    values =
+        values.stream()
+            .filter(Predicate.not(MissingValues.with(gaps).except(values)::contain))
+            .toList();
   }
 
   /** Whether it has a range or values, so that a run needs no rows to encode it. */

@@ -15,6 +15,9 @@ import java.util.Optional;
 /** Kafka Connect wraps each JSON record in {@code {"schema": ..., "payload": ...}} by default. */
 final class ConnectEnvelope {
 
+  /** Debezium's type for a decimal column without a fixed scale. */
+  static final String VARIABLE_DECIMAL = "io.debezium.data.VariableScaleDecimal";
+
   private ConnectEnvelope() {}
 
   /** The record in an envelope, with readable dates and decimals. Other JSON stays as it is. */
@@ -36,12 +39,17 @@ final class ConnectEnvelope {
     }
     String type = schema.path("name").asText();
     if (type.equals("org.apache.kafka.connect.data.Decimal") && !value.isNumber()) {
-      return new DecimalNode(
-          new BigDecimal(
-              new BigInteger(Base64.getDecoder().decode(value.asText())),
-              schema.path("parameters").path("scale").asInt()));
+      return decimal(value, schema.path("parameters").path("scale"));
+    }
+    if (type.equals(VARIABLE_DECIMAL) && value.isObject()) {
+      return decimal(value.path("value"), value.path("scale"));
     }
     return time(type, value.asLong()).<JsonNode>map(TextNode::new).orElse(value);
+  }
+
+  private static JsonNode decimal(JsonNode base64, JsonNode scale) {
+    return new DecimalNode(
+        new BigDecimal(new BigInteger(Base64.getDecoder().decode(base64.asText())), scale.asInt()));
   }
 
   /** A number in ISO 8601, if Connect's name of its type says that it is a date or a time. */

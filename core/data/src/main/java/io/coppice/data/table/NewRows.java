@@ -47,6 +47,7 @@ public final class NewRows {
                     !read.containsValue(column)
                         || (samples.length() > 1 && categories.contains(column)))
             .toList();
+    read.replaceAll((feature, column) -> column.readAs(feature));
   }
 
   /**

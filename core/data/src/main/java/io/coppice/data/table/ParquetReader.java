@@ -289,6 +289,9 @@ final class ParquetReader {
       for (Source source : sources) {
         source.addTo(cells, rows, place);
       }
+      if (table.skipsDeleted(cells::get)) {
+        continue;
+      }
       for (int c = 0; c < cells.size(); c++) {
         table.add(c, cells.get(c));
       }

@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -25,9 +27,8 @@ public final class RowReader {
 
   private final DataSpec model;
   private final TableOptions options;
-  private final MissingValues missingValues;
 
-  /** The missing values of the schema's columns, by their name in the model. */
+  /** The missing values of the columns, by their name in the model. */
   private final Map<String, MissingValues> missingByColumn = new HashMap<>();
 
   private final Map<String, Feature> exact = new HashMap<>();
@@ -45,7 +46,7 @@ public final class RowReader {
   public RowReader(DataSpec model, TableOptions options) {
     this.model = model;
     this.options = options;
-    missingValues = MissingValues.with(options.gaps());
+
     options
         .schema()
         .columns()
@@ -54,6 +55,13 @@ public final class RowReader {
             title ->
                 missingByColumn.put(options.mapping().name(title), options.missingValues(title)));
     for (Feature feature : model.columns()) {
+      MissingValues missing =
+          missingByColumn.getOrDefault(feature.name(), MissingValues.with(options.gaps()));
+      missingByColumn.put(
+          feature.name(),
+          feature instanceof Feature.Category category
+              ? missing.except(category.values())
+              : missing);
       exact.put(feature.name(), feature);
       alike.putIfAbsent(feature.name(), feature);
       translations.put(feature.name(), options.mapping().translation(feature.name()));
@@ -115,12 +123,20 @@ public final class RowReader {
   }
 
   /**
-   * The new row of a change event from Debezium, or else the record itself.
+   * The row of a record, as training would read it. Of the key, it has only the model's columns.
    *
+   * @param key gives the fields of the record's key. It is asked only if the value lacks a column
    * @throws DataFormatException with a phrase about the record, if it deletes its row
    */
-  public Map<String, Object> unwrap(Map<String, Object> fields) {
-    return ChangeLog.newRow(fields, title -> column(title, fields).isPresent());
+  public Map<String, Object> unwrap(Map<String, Object> fields, Supplier<Map<String, Object>> key) {
+    Predicate<String> isRead = title -> column(title, fields).isPresent();
+    Map<String, Object> row = ChangeLog.row(fields, Map.of(), isRead);
+    if (exact.keySet().stream().allMatch(name -> row.get(name) != null)) {
+      return row;
+    }
+    Map<String, Object> used = new HashMap<>(key.get());
+    used.keySet().removeIf(isRead.negate());
+    return used.isEmpty() ? row : ChangeLog.row(fields, used, isRead);
   }
 
   private Cell cell(Feature column, Object value, Row row) {
@@ -135,9 +151,7 @@ public final class RowReader {
             yield new Cell(Column.plain(text, number), number);
           }
         };
-    if (missingByColumn
-        .getOrDefault(column.name(), missingValues)
-        .contain(found.text(), found.number())) {
+    if (missingByColumn.get(column.name()).contain(found.text(), found.number())) {
       return Cell.MISSING;
     }
     String text = translations.get(column.name()).apply(found.text());

@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -78,6 +79,12 @@ public final class Table {
 
   /** Rows of the files that are no rows of this table, by position from 0. */
   private final BitSet leftOut = new BitSet();
+
+  /** The positions of the current file's columns that can mark a row as deleted. */
+  private int[] markers = {};
+
+  /** How many rows each such column has marked, by its title. */
+  private final Map<String, Integer> deleted = new LinkedHashMap<>();
 
   /** Rows of the files up to now. */
   private int position;
@@ -325,6 +332,42 @@ public final class Table {
           "unnamed-columns", "Skipped columns without a name: %s.", nameless + " in " + file);
     }
     parts.add(new Part(file, place, rows));
+    markers =
+        IntStream.range(0, header.size())
+            .filter(c -> !mapping().isForNewRows() && ChangeLog.isDeletionMarker(header.get(c)))
+            .filter(c -> !options.isChosen(header.get(c)))
+            .toArray();
+  }
+
+  /**
+   * Leaves out the next row if a column marks it as deleted. The caller then adds none of its
+   * cells.
+   *
+   * @param cells by their position
+   */
+  boolean skipsDeleted(IntFunction<?> cells) {
+    for (int marker : markers) {
+      if (ChangeLog.meansDeleted(cells.apply(marker))) {
+        deleted.merge(targets.get(marker).title(), 1, Integer::sum);
+        leaveOut();
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private void noteDeleted() {
+    if (rows == 0 && !deleted.isEmpty()) {
+      throw new AllRowsErasedException(file());
+    }
+    deleted.forEach(
+        (title, count) ->
+            notes.add(
+                Diagnostic.warning(
+                    "deleted-rows",
+                    "Left out %s that %s marks as deleted. The file must not hold their earlier versions. If they are not erased, add 'keep: [%2$s]' to data.yaml.",
+                    Figures.count(count, "row"),
+                    title)));
   }
 
   private Column newColumn(String name) {
@@ -448,8 +491,11 @@ public final class Table {
   void add(int position, String text, float number) {
     Column target = targets.get(position);
     String word = Float.isNaN(number) ? Notation.composed(text) : text;
-    boolean isMissing = target.missingValues().contain(word, number);
-    target.add(isMissing ? "" : word, isMissing || Float.isInfinite(number) ? Float.NaN : number);
+    if (target.missingValues().contain(word, number)) {
+      target.addMissing(word, number);
+    } else {
+      target.add(word, Float.isInfinite(number) ? Float.NaN : number);
+    }
   }
 
   /**
@@ -543,6 +589,7 @@ public final class Table {
    */
   public Dataset build() {
     all.values().forEach(Column::finish);
+    noteDeleted();
     if (!mapping().isForNewRows()) {
       ChangeLog.check(this);
     }
@@ -612,8 +659,8 @@ public final class Table {
   }
 
   /**
-   * Whether an earlier export had this title, and no new one resembles it. Refusing such an export
-   * would keep erased rows in use.
+   * Whether an earlier export had this title, and no new one resembles it. A dropped column must
+   * not stop all runs.
    */
   private boolean isDropped(String title) {
     List<String> unknown =

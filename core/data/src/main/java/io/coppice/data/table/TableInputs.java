@@ -59,6 +59,7 @@ record TableInputs(
             "%s is a feature of the run, so it cannot also divide the data among agents.",
             column.name());
       }
+      column = column.readAs(feature);
       columns.add(column);
       inputs.add(
           feature instanceof Feature.Category words

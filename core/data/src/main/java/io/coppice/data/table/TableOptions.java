@@ -138,12 +138,18 @@ public record TableOptions(
     return relative(table).getNameCount() > 1 ? mapping.file() : table.resolveSibling(FILE);
   }
 
+  /** Whether the owner has chosen this column as a feature or as the label. */
+  boolean isChosen(String title) {
+    return keep.contains(title) || label.filter(title::equalsIgnoreCase).isPresent();
+  }
+
   MissingValues missingValues(String title) {
     return MissingValues.with(
-        Stream.concat(
-                gaps.stream(),
-                schema.column(title).stream().flatMap(column -> column.gaps().stream()))
-            .toList());
+            Stream.concat(
+                    gaps.stream(),
+                    schema.column(title).stream().flatMap(column -> column.gaps().stream()))
+                .toList())
+        .except(schema.column(title).map(ColumnSchema::values).orElse(List.of()));
   }
 
   /** The agreed guesses about a column, unless the owner has changed its options since. */

@@ -182,6 +182,9 @@ public final class TableReader {
       table.leaveOut();
       return;
     }
+    if (table.skipsDeleted(line::cell)) {
+      return;
+    }
     for (int c = 0; c < layout.header().size(); c++) {
       String text = line.cell(c);
       table.add(c, text, layout.number(c, text));

@@ -173,15 +173,6 @@ public record TableSamples(
     return table.columns().stream().anyMatch(column -> column.original() != column);
   }
 
-  /** The titles of the columns that the owner ignores, or declares to be no features. */
-  public List<String> hidden() {
-    Stream<String> closed =
-        table.columns().stream()
-            .filter(column -> column.declared().isPresent() && column.role() != ColumnRole.VALUES)
-            .map(Column::title);
-    return Stream.concat(table.options().ignore().stream(), closed).toList();
-  }
-
   /**
    * A column that a run needs.
    *
@@ -253,10 +244,19 @@ public record TableSamples(
 
   @Override
   public IntFunction<String> privateLabels(Dataset data, DataSpec spec) {
-    Column label = privateLabel(spec, firstRows(data));
+    Column label = privateLabel(spec, firstRows(data)).listing(spec.classes());
     IntPredicate isGap = hasLabelGap(spec);
     return i ->
         isGap.test(i) ? "" : ClassColumn.name(table, label, lastRow(i), spec.target().isPresent());
+  }
+
+  @Override
+  public Labels labelsOf(DataSpec spec, Labels found) {
+    Optional<Column> listed = classes.column().map(label -> label.listing(spec.classes()));
+    int[] rows = IntStream.range(0, starts.length).map(this::lastRow).toArray();
+    return listed.equals(classes.column())
+        ? found
+        : new ClassColumn(listed, classes.remark()).labels(table, rows, Optional.of(false));
   }
 
   @Override
@@ -265,8 +265,8 @@ public record TableSamples(
     if (found.isEmpty() || spec.labelGaps().isEmpty()) {
       return _ -> false;
     }
-    Column label = found.get();
-    MissingValues gaps = MissingValues.with(spec.labelGaps());
+    Column label = found.get().listing(spec.classes());
+    MissingValues gaps = MissingValues.with(spec.labelGaps()).except(spec.classes());
     return i ->
         gaps.contain(label.hasWords() ? label.text(lastRow(i)) : "", label.number(lastRow(i)));
   }

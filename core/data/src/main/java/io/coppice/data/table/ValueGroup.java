@@ -74,7 +74,9 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
               .map(
                   column ->
                       withoutFreeText(
-                          column, of(column, rows, persons), listedCodes(table, column, feature)))
+                          column,
+                          of(column.readAs(feature), rows, persons),
+                          listedCodes(table, column, feature)))
               .orElse(List.of()));
     }
     if (!table.options().ranges().isEmpty()) {
