@@ -16,6 +16,7 @@ import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
+import io.coppice.service.PeriodicTasks;
 import io.coppice.service.Program;
 import io.coppice.service.Service;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -96,6 +97,8 @@ public final class AgentProgram extends Program {
   private Optional<AgentSlot> slot = Optional.empty();
   private AgentIdentity identity;
   private PartnerData own;
+  private long consideredVersion;
+  private final PeriodicTasks tasks = new PeriodicTasks(LOG::warn);
   private DeviceLink speed;
 
   @Override
@@ -210,6 +213,26 @@ public final class AgentProgram extends Program {
     device.warmUp(true);
     AgentService agent =
         new AgentService(log, identity, runs, Workload.of(own), device, speed, meters);
+    if (own instanceof LocalDataSource files) {
+      consideredVersion = files.version();
+      tasks.every(files.interval(), () -> awaitUsable(files, agent));
+    }
     return RollbackDetector.guard(agent, identity.consent(), log);
+  }
+
+  /** Joins the runs that came while the export was unusable. */
+  private void awaitUsable(LocalDataSource files, AgentService agent) {
+    if (files.usable().isEmpty()) {
+      files.refresh();
+    }
+    if (files.version() != consideredVersion) {
+      consideredVersion = files.version();
+      agent.reconsider();
+    }
+  }
+
+  @Override
+  protected void release() {
+    tasks.close();
   }
 }

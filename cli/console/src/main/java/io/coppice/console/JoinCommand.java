@@ -100,10 +100,12 @@ final class JoinCommand extends Subcommand {
       out.printf(
           """
           The consent of %s is withdrawn: no run uses your data any more, even one that has begun.
+          Rows that were pulled from a topic are deleted. Your own files stay.
           Updates that you have sent stay in the models. A running partner still decrypts the sums of the others.
           To agree again, run 'coppice join' in a terminal.
           """,
           home.partner());
+      offerDeletion(new ModelStore(home));
       if (!removesService) {
         return;
       }
@@ -140,6 +142,21 @@ final class JoinCommand extends Subcommand {
           service.install());
     } else {
       untilStopped(partner.start());
+    }
+  }
+
+  private void offerDeletion(ModelStore store) throws IOException {
+    List<Path> personal = store.personalFiles();
+    if (personal.isEmpty()) {
+      store.deletePersonal(); // what a crash or a failed attempt has left
+
+      return;
+    }
+    if (new TerminalApprover(in, out).deletesPersonal(personal)) {
+      store.deletePersonal();
+      out.println("They are deleted, and the common models answer instead.");
+    } else {
+      out.println("They stay. To be asked again, repeat this command.");
     }
   }
 

@@ -14,6 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Writes files completely or not at all: first to a temporary file next to them, which is then
@@ -65,6 +66,16 @@ public final class WholeFile {
       Files.move(part, file, StandardCopyOption.REPLACE_EXISTING);
     }
     flushName(file);
+  }
+
+  /** Deletes a directory with all that it holds, or a symbolic link without its target. */
+  public static void deleteAll(Path path) throws IOException {
+    try (Stream<Path> all = Files.walk(path)) {
+      for (Path file : all.toList().reversed()) {
+        Files.deleteIfExists(file);
+      }
+    }
+    flushName(path);
   }
 
   /** Deletes a file, if it exists. */

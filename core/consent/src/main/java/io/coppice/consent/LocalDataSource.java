@@ -5,10 +5,12 @@ import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
+import io.coppice.data.table.AllRowsErasedException;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.LabelLeaks;
 import io.coppice.data.table.OptionFiles;
@@ -16,6 +18,7 @@ import io.coppice.data.table.SchemaSkew;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.ValidationSplit;
 import io.coppice.data.table.ValueGroup;
+import io.coppice.engine.nn.Shape;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
@@ -26,11 +29,13 @@ import java.nio.file.FileSystemException;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -38,7 +43,10 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** A partner's file or directory. It is read again when it has changed. */
+/**
+ * A partner's file or directory. It is read again when it has changed. While the newest files are
+ * unusable, there are no data: earlier ones may hold rows that were erased since.
+ */
 public final class LocalDataSource implements PartnerData {
 
   private static final int MIN = DisclosureLimits.MIN_SAMPLES;
@@ -46,7 +54,12 @@ public final class LocalDataSource implements PartnerData {
   /** Files that have not changed for this long count as complete when a run starts. */
   private static final Duration REST = Duration.ofSeconds(2);
 
-  /** Guards the stamps. Runs can use the earlier data while new ones are read. */
+  /** A stamp that no files have. */
+  private static final long NO_STAMP = 0;
+
+  private static final String NOT_READ = "Your data have not been read yet.";
+
+  /** Guards the stamps. */
   private final Object reading = new Object();
 
   private final PartnerHome home;
@@ -61,11 +74,18 @@ public final class LocalDataSource implements PartnerData {
   /** Whether the owner's files need an answer before they count as consent. */
   private boolean asksOwner;
 
+  private boolean hasIdentifier;
+
+  /** Both are null while there are no usable data. */
   private AgentData newest;
+
   private ExpectedSchema schema;
 
-  /** Stay in use until the newest data have fitted a run; null after that. */
-  private AgentData earlier;
+  /** Why there are none. */
+  private volatile String fault = NOT_READ;
+
+  /** Whether the reason is that all rows were erased, or may have been. */
+  private volatile boolean isErased;
 
   /** The files' stamp when they were last read. */
   private long stampRead;
@@ -73,23 +93,16 @@ public final class LocalDataSource implements PartnerData {
   private long stampSeen;
 
   /** The files' stamp when they were last read without a mistake. */
-  private long stampInUse;
+  private volatile long stampInUse;
 
-  /** The owner's options when the files were last read, and those of the data in use. */
-  private List<String> optionsRead;
+  /** The owner's options for the data in use. */
+  private volatile List<String> optionsInUse = List.of();
 
-  private volatile List<String> optionsInUse;
-
-  /** Why the machine failed the last reading, which is then retried; null if it did not. */
-  private String outage;
+  /** Whether the machine failed the last reading, which is then retried. */
+  private boolean isOutage;
 
   /** When the newest data were written. */
   private volatile Instant writtenAt;
-
-  /** Whether the newest data, and the files, are known to hold erased rows. */
-  private volatile boolean isErasedInMemory;
-
-  private volatile boolean isErasedInFiles;
 
   /**
    * For an owner who answers questions: tells what it has read, and how runs may use it.
@@ -106,21 +119,30 @@ public final class LocalDataSource implements PartnerData {
    */
   public LocalDataSource(
       PartnerHome home, Path path, Supplier<AgentData> reader, Consumer<Diagnostic> say) {
+    this(reader, home, path, say);
+    stampRead = stampSeen;
+    List<String> options = OptionFiles.contents(path);
+    take(reader.get(), options);
+  }
+
+  private LocalDataSource(
+      Supplier<AgentData> reader, PartnerHome home, Path path, Consumer<Diagnostic> say) {
     this.reader = reader;
     this.say = say;
     this.home = home;
     this.path = path;
     long start = System.nanoTime();
-    stampRead = stamp();
-    stampInUse = stampRead;
-    optionsRead = OptionFiles.contents(path);
-    optionsInUse = optionsRead;
+    stampSeen = stamp();
     interval =
         Duration.ofNanos(
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
-    writtenAt = lastWrite();
-    newest = reader.get();
-    schema = new ExpectedSchema(newest.train());
+  }
+
+  /** For an owner who answers questions, and whose partner must also start without its data. */
+  public static LocalDataSource unread(PartnerHome home, Path path, Consumer<Diagnostic> say) {
+    var source = new LocalDataSource(() -> AgentData.of(read(home, path, say)), home, path, say);
+    source.asksOwner = true;
+    return source;
   }
 
   /** Time between two looks: longer for many files. */
@@ -141,7 +163,10 @@ public final class LocalDataSource implements PartnerData {
   private long stamp() {
     int options = OptionFiles.contents(path.toAbsolutePath().normalize()).hashCode();
     try (Stream<Path> files = files()) {
-      return options
+      // A replaced file may have the size and the time of the previous one.
+      Object identity = Files.readAttributes(path, BasicFileAttributes.class).fileKey();
+      return (long) options
+          + Objects.hashCode(identity)
           + files
               .map(Path::toFile)
               .filter(File::canRead)
@@ -182,7 +207,7 @@ public final class LocalDataSource implements PartnerData {
     ifLarge.ifPresent(say);
     Dataset data = new SchemaStore(home).readAsked(path);
     ifLarge.ifPresent(_ -> System.gc()); // Java would rather grow the heap than free large arrays
-    Dataset usable = usable(data);
+    Dataset usable = labelled(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
     // 50.
     if (usable.people() < MIN && !home.hasConsented() && home.limit().isEmpty()) {
@@ -205,7 +230,7 @@ public final class LocalDataSource implements PartnerData {
     return data;
   }
 
-  private static Dataset usable(Dataset data) {
+  private static Dataset labelled(Dataset data) {
     return data.hasClasses() ? data.labelled() : data;
   }
 
@@ -231,95 +256,104 @@ public final class LocalDataSource implements PartnerData {
     synchronized (reading) {
       long before = stampSeen;
       stampSeen = stamp();
-      boolean isDue = stampSeen != stampRead || outage != null;
+      boolean isDue = stampSeen != stampRead || isOutage;
       return isDue && stampSeen == before && readAgain(stampSeen);
     }
   }
 
-  /**
-   * Like {@link #refresh}, for a run that starts now. Says so if the run does not get the files as
-   * they are.
-   */
-  public boolean refreshFor(String runId) throws InterruptedException {
+  /** Like {@link #refresh}, for files that are known to be complete. */
+  public boolean readNow() {
     synchronized (reading) {
       long now = stamp();
-      if (now == stampInUse && isUnsaved()) {
+      return now != stampRead && readAgain(now);
+    }
+  }
+
+  /** Like {@link #refresh}, for a run that starts now. Files that still change are not usable. */
+  public boolean refreshForRun() throws InterruptedException {
+    synchronized (reading) {
+      long now = stamp();
+      if (now == stampRead && isUnsaved()) {
         readAgain(now); // stores the guesses, so that later exports cannot tip them
         return false;
       }
-      if (now != stampRead || outage != null) {
-        Thread.sleep(REST);
-        if (stamp() == now && readAgain(now)) {
-          return true;
-        }
+      if (now == stampRead && !isOutage) {
+        return false;
       }
-      if (now != stampInUse && hasNewestOptions() && !isErasedInMemory) {
-        say.accept(
-            Diagnostic.info(
-                "Run %s starts with your earlier data: %s %s.",
-                runId, path, stamp() == now ? "cannot be used" : "is still changing"));
-      }
-      return false;
+      Thread.sleep(REST);
+      return readAgain(now);
     }
   }
 
   /**
-   * Takes note that the source of the files has erased rows. No run gets data that still hold them.
+   * Stops using the files until they change, because their source may have erased rows.
    *
-   * @param isRemoved whether they are gone from the files
+   * @param why for the owner
+   * @return whether runs may still have such rows
    */
-  public void onErasure(boolean isRemoved) {
+  public boolean discard(String why) {
     synchronized (reading) {
-      long now = stamp();
-      synchronized (this) {
-        earlier = null;
-        isErasedInMemory = !isRemoved || now != stampInUse;
-        isErasedInFiles = !isRemoved;
-      }
-      if (isRemoved && isErasedInMemory) {
-        readAgain(now);
-      }
+      boolean isNews = !isErased;
+      stampRead = stamp();
+      isOutage = false;
+      isErased = true;
+      fail(why);
+      return isNews;
     }
   }
 
-  public boolean holdsErasedRows() {
-    return isErasedInMemory;
+  /** Frees the data after a withdrawal. The next refresh reads them again. */
+  public void forget() {
+    synchronized (reading) {
+      stampRead = NO_STAMP;
+      drop();
+    }
   }
 
+  /** Whether there are no data because all rows were erased, or may have been. */
+  public boolean isErased() {
+    return isErased;
+  }
+
+  /** A run that has begun keeps its rows after a mere mistake, so that the others need not wait. */
   private boolean readAgain(long stamp) {
     stampRead = stamp;
-    String known = outage;
-    outage = null;
-    List<String> optionsBefore = optionsRead;
-    optionsRead = OptionFiles.contents(path);
+    isOutage = false;
+    List<String> options = OptionFiles.contents(path);
     try {
-      AgentData data = reader.get();
-      if (stamp() == stampRead) {
-        take(data);
-        stampInUse = stamp;
-        optionsInUse = optionsRead;
-        return true;
+      if (stamp() == stamp) {
+        AgentData data = reader.get();
+        if (stamp() == stamp) {
+          take(data, options);
+          return true;
+        }
       }
-    } catch (DataFormatException | UserError e) {
-      outage = isOutage(e) ? e.getMessage() : null;
-      boolean isErased = !isErasedInMemory && isEmptiedSnapshot();
-      if (isErased) {
-        isErasedInMemory = true;
+      stampRead = NO_STAMP;
+      fail(path + " is still changing.");
+      return false;
+    } catch (RuntimeException | OutOfMemoryError e) {
+      isOutage = isOutage(e);
+      if (e instanceof AllRowsErasedException || isEmptiedSnapshot()) {
+        isErased = true;
       }
-      if (!e.getMessage().equals(known)) {
-        String effect =
-            isErasedInMemory ? "No run gets your data: " : "Your earlier data stay in use: ";
-        say.accept(
-            optionsRead.equals(optionsInUse)
-                ? Diagnostic.info(effect + e.getMessage())
-                : Diagnostic.warning(
-                    "options-unusable",
-                    "No run gets your data until your new options can be applied: "
-                        + e.getMessage()));
-      }
-      return isErased || !optionsRead.equals(optionsBefore);
+      return fail(UserError.sentence(e)) && (isErased || !options.equals(optionsInUse));
     }
-    return false;
+  }
+
+  /** Returns whether the reason is new. */
+  private boolean fail(String why) {
+    boolean isNew = !why.equals(fault);
+    fault = why;
+    drop();
+    if (isNew) {
+      say.accept(Diagnostic.warning("unusable-data", "No new run gets your data: %s", why));
+    }
+    return isNew;
+  }
+
+  private synchronized void drop() {
+    newest = null;
+    schema = null;
   }
 
   /** Whether 'coppice data pull' may have erased all rows, or deleted a file with erased ones. */
@@ -335,7 +369,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /** Whether the same files may be readable later. Parsers throw subclasses of IOException. */
-  private static boolean isOutage(RuntimeException failure) {
+  private static boolean isOutage(Throwable failure) {
     return failure instanceof UserError
         || failure.getCause() instanceof FileSystemException
         || (failure.getCause() != null && failure.getCause().getClass() == IOException.class);
@@ -346,71 +380,100 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private boolean isUnsaved() {
-    return newest().notes().stream().anyMatch(note -> note.code().equals(SchemaStore.UNSAVED));
+    return usable().stream()
+        .flatMap(data -> data.notes().stream())
+        .anyMatch(note -> note.code().equals(SchemaStore.UNSAVED));
   }
 
-  private synchronized void take(AgentData data) {
-    earlier = earlier == null ? newest : earlier;
-    if (!hidden(earlier).containsAll(hidden(data))) {
-      earlier = null; // they would still show the column
-    }
-    earlier = isErasedInMemory ? null : earlier;
-    isErasedInMemory = isErasedInFiles;
-    writtenAt = lastWrite();
-    newest = data;
-    told.clear();
+  private synchronized void take(AgentData data, List<String> options) {
     schema = new ExpectedSchema(data.train());
+    hasIdentifier = schema.hasIdentifier();
+    newest = data;
+    stampInUse = stampRead;
+    optionsInUse = options;
+    writtenAt = lastWrite();
+    fault = NOT_READ;
+    isErased = false;
+    told.clear();
   }
 
-  private static List<String> hidden(AgentData data) {
-    return TableSamples.of(data.train()).map(TableSamples::hidden).orElse(List.of());
+  /** Changes whenever other files were read, and stays the same over a restart. */
+  public long version() {
+    return stampInUse;
   }
 
   /** The partner's test data, which no run trains on; empty if it has none. */
-  public Optional<Dataset> test(RunDefinition run, Consumer<Diagnostic> say) {
+  public Optional<Dataset> test(DataSpec model, Shape input, Consumer<Diagnostic> say) {
     try {
-      Optional<String> label = run.dataSpec().label();
+      Optional<String> label = model.label();
       Datasets.Parts parts =
-          Datasets.partsWith(newest().labelledBy(label, run.dataSpec().target()), path, label);
+          Datasets.partsWith(newest().labelledBy(label, model.target()), path, label);
       if (parts.isHeldOut()) {
         return Optional.empty();
       }
-      run.preprocess(parts.test());
+      parts.test().preprocess(model, input);
       return Optional.of(parts.test());
     } catch (DataFormatException e) {
-      say.accept(
-          Diagnostic.info("Run " + run.id() + " is compared without test data: " + e.getMessage()));
+      say.accept(Diagnostic.info("Models are compared without test data: %s", e.getMessage()));
       return Optional.empty();
     }
   }
 
+  /** The newest data; empty while they are unusable. */
+  public synchronized Optional<Dataset> usable() {
+    return Optional.ofNullable(newest).map(AgentData::train);
+  }
+
+  /**
+   * The newest data.
+   *
+   * @throws DataFormatException while they are unusable
+   */
   public synchronized Dataset newest() {
+    checkRead();
     return newest.train();
   }
 
+  /** How the {@link #newest} data are read. It fails in the same way. */
   public synchronized ExpectedSchema schema() {
+    checkRead();
     return schema;
+  }
+
+  /**
+   * Whether each person has its own budget. The operator learns this, so a bad export changes
+   * nothing.
+   */
+  public synchronized boolean hasIdentifier() {
+    return hasIdentifier;
+  }
+
+  private void checkRead() {
+    if (newest == null) {
+      throw new DataFormatException("%s", fault);
+    }
   }
 
   @Override
   public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
-    refreshFor(run.id());
+    refreshForRun();
     return Optional.of(schema());
   }
 
   @Override
   public synchronized boolean hasNewPeople() {
-    Dataset data = newest.train();
-    return new DifferencingGuard(home, data).used(usable(data), false).people() >= MIN;
+    Dataset data = newest();
+    return new DifferencingGuard(home, data).used(labelled(data), false).people() >= MIN;
   }
 
   /**
-   * The newest data that fit a run. A run with noise gets all of them: in a cohort, the fiftieth
-   * new person would let 49 others in, which is more than the noise hides.
+   * The newest data for a run. A run with noise gets all of them: in a cohort, the fiftieth new
+   * person would let 49 others in, which is more than the noise hides.
    */
   @Override
   public synchronized AgentData samplesFor(RunDefinition run) {
-    if (!hasNewestOptions()) { // they may hide a column of the earlier data
+    checkRead();
+    if (!hasNewestOptions()) { // they may hide a column
       throw new DataFormatException(
           "The options for %s have changed, but are not applied yet; 'coppice data check' shows any mistake.",
           path);
@@ -424,7 +487,7 @@ public final class LocalDataSource implements PartnerData {
       tellLeaks(run, newest.train());
     }
     boolean hasNoise = run.hasDifferentialPrivacy();
-    AgentData data = fitting(run);
+    AgentData data = newest;
     checkUsable(run, data.train());
     Optional<AgentData.Split> split =
         Optional.of(data.train()).filter(_ -> run.holdsOut()).map(table -> split(run, table));
@@ -440,11 +503,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private void checkUsable(RunDefinition run, Dataset data) {
-    if (isErasedInMemory) {
-      throw new DataFormatException(
-          "Your copy of %s still holds erased rows. Runs continue once a new export was read.",
-          path);
-    }
+
     if (asksOwner
         && data.grouping().describesNoPeople()
         && !run.hasDifferentialPrivacy()
@@ -476,7 +535,7 @@ public final class LocalDataSource implements PartnerData {
       RunDefinition run, Dataset data, Dataset heldOut, Dataset fitted) {
     DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data, heldOut);
     DifferencingGuard ofRuns = DifferencingGuard.ofValidated(home, data, heldOut);
-    Dataset cohort = all.choose(usable(heldOut));
+    Dataset cohort = all.choose(labelled(heldOut));
     Dataset chosen = ofRuns.choose(all.within(fitted, cohort));
     if (AgentData.mayValidate(chosen)) {
       all.remember(cohort);
@@ -507,45 +566,17 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  private AgentData fitting(RunDefinition run) {
-    Optional<String> fault = earlier == null ? Optional.empty() : fault(run, newest.train());
-    if (fault.isEmpty()) {
-      earlier = null;
-    } else if (fault(run, earlier.train()).isEmpty()) {
-      say.accept(Diagnostic.info("Run " + run.id() + " uses your earlier data: " + fault.get()));
-      return earlier;
-    }
-    return newest;
-  }
-
   private synchronized Dataset describe(RunDefinition run, Dataset data, Dataset fitted) {
     tell(run, Diagnostic.info(fitted.aboutRecords()));
     news(data, fitted).forEach(note -> tell(run, note));
     return fitted;
   }
 
-  private static Optional<String> fault(RunDefinition run, Dataset data) {
-    try {
-      if (run.hasDifferentialPrivacy()) { // no cell may decide this
-        new ExpectedSchema(data).checkTitles(run.dataSpec());
-        return Optional.empty();
-      }
-      if (run.countsRawValues()) {
-        new ExpectedSchema(data).checkTitlesOfStatistics(run.dataSpec());
-        return Optional.empty();
-      }
-      return DisclosureLimits.scalingFault(
-          AgentData.of(data).preprocess(run).train(), run.definition());
-    } catch (IllegalArgumentException e) {
-      return Optional.of(e.getMessage());
-    }
-  }
-
   private synchronized Dataset choose(
       RunDefinition run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
     // First without the run. Otherwise the operator's classes could make any change look large.
     DifferencingGuard all = new DifferencingGuard(home, data);
-    Dataset cohort = all.choose(usable(data));
+    Dataset cohort = all.choose(labelled(data));
     List<DifferencingGuard> ofRun = guards(run, data);
     Optional<DifferencingGuard> ofTraining =
         split.map(rows -> DifferencingGuard.ofTraining(home, data, rows.training(data)));
@@ -563,7 +594,7 @@ public final class LocalDataSource implements PartnerData {
               MIN,
               data.aboutPeople()));
     }
-    tellWaiting("Run " + run.id(), chosen, counts ? usable(data) : fitted, say);
+    tellWaiting("Run " + run.id(), chosen, counts ? labelled(data) : fitted, say);
     if (counts ? mayCount(run, chosen) : mayTrain(run, data, chosen)) {
       all.remember(cohort); // otherwise the agent stays away
       ofTraining.ifPresent(guard -> guard.remember(training));
@@ -580,7 +611,7 @@ public final class LocalDataSource implements PartnerData {
       case RAW_COUNTS -> List.of(guard.apply("counted-"));
       case SUMS_BY_CLASS ->
           Stream.concat(
-                  DifferencingGuard.byClass(home, usable(data)).stream(),
+                  DifferencingGuard.byClass(home, labelled(data)).stream(),
                   Stream.of(guard.apply("samples-")))
               .toList();
     };

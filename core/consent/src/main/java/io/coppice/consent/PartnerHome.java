@@ -56,6 +56,13 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The file with the newest events, for people who do not see a service. */
   public static final String NEWS = "news.txt";
 
+  /**
+   * The rows that were pulled from a topic, and those of a changed topic until they replace them.
+   */
+  public static final String SNAPSHOT = "snapshot/rows.jsonl";
+
+  public static final String TRIAL_SNAPSHOT = "snapshot/trial.jsonl";
+
   /** The question whether to take part at all. */
   public static final String CONSENT = "consent.json";
 
@@ -249,8 +256,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Takes back the consent, until the owner agrees again. A running partner sends no further
-   * update.
+   * Takes back the consent, until the owner agrees again, and deletes pulled rows. A running
+   * partner sends no further update.
    *
    * @throws UserError if no partner has used this directory, or it cannot be written
    */
@@ -265,9 +272,23 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     } catch (IOException e) {
       throw cannotWrite(e);
     }
+    deletePulledRows();
   }
 
-  boolean hasWithdrawn() {
+  /** Deletes all rows that were pulled from a topic. The owner's files beside them stay. */
+  public void deletePulledRows() {
+    try {
+      for (String name : List.of(SNAPSHOT, TRIAL_SNAPSHOT)) {
+        WholeFile.delete(file(name));
+        WholeFile.delete(file(name + ".part"));
+      }
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+
+  /** Whether the owner has taken back its consent. */
+  public boolean hasWithdrawn() {
     return Files.exists(file(WITHDRAWN)) || !answer(CONSENT).orElse(true);
   }
 

@@ -280,16 +280,15 @@ class AgreedSchemaTest {
         "patient|who|lacks patient",
         "sex|gender|no column sex"
       })
-  void aBadExportLeavesTheEarlierData(String good, String bad, String why) throws IOException {
+  void noRunGetsABadExportOrTheOneBefore(String good, String bad, String why) throws IOException {
     LocalDataSource data = agree("a.csv", table("patient", ";"));
-    Dataset earlier = data.newest();
     RunDefinition run = run(data, spec);
     Files.writeString(
         file, Files.readString(file, ISO_8859_1).replace(good, bad) + "\n", ISO_8859_1);
     data.refresh();
     data.refresh();
-    assertThat(data.samplesFor(run).train()).isSameAs(earlier);
-    assertThat(said).anyMatch(line -> line.contains("earlier data") && line.contains(why));
+    assertThatThrownBy(() -> data.schemaFor(run).orElseThrow().checkTitles(run.dataSpec()))
+        .hasMessageContaining(why);
   }
 
   @Test
@@ -409,8 +408,8 @@ class AgreedSchemaTest {
     RunDefinition run = run(data, spec);
     Path options = Files.writeString(directory.resolve(name), text);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
-    assertThat(said.getLast()).contains("No run gets your data", name);
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("not applied");
+    assertThat(said.getLast()).contains("No new run gets your data", name);
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining(name);
 
     Files.delete(options);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);

@@ -159,7 +159,8 @@ class DifferencingGuardTest {
     LocalDataSource data = new LocalDataSource(home(), file, note -> said.add(note.toString()));
     Files.writeString(file, "a,b,cl");
     assertThat(List.of(data.refresh(), data.refresh())).containsOnly(false);
-    assertThat(said.getLast()).startsWith("Your earlier data stay in use");
+    assertThat(said.getLast()).contains("No new run gets your data");
+    assertThat(data.usable()).isEmpty();
     table("a,b,class", IntStream.range(0, 70), DifferencingGuardTest::row);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
     assertThat(data.newest().size()).isEqualTo(70);
@@ -211,16 +212,14 @@ class DifferencingGuardTest {
     LocalDataSource data = new LocalDataSource(home(), file, note -> said.add(note.toString()));
 
     table("a,b,class", IntStream.range(0, 70), DifferencingGuardTest::row);
-    assertThat(data.refreshFor("may")).isTrue();
+    assertThat(data.refreshForRun()).isTrue();
     assertThat(data.newest().size()).isEqualTo(70);
-    assertThat(data.refreshFor("june")).isFalse();
-    assertThat(said).noneMatch(line -> line.contains("earlier data"));
+    assertThat(data.refreshForRun()).isFalse();
 
     Files.writeString(file, "a,b,cl");
-    for (String run : List.of("july", "august")) {
-      assertThat(data.refreshFor(run)).isFalse();
-      assertThat(said.getLast()).startsWith("Run " + run + " starts with your earlier data");
-    }
+    assertThat(data.refreshForRun()).isFalse();
+    assertThat(data.usable()).isEmpty();
+    assertThat(said.getLast()).contains("No new run gets your data");
   }
 
   /**

@@ -48,9 +48,9 @@ class FullDiskTest {
     assertThat(said).anyMatch(line -> line.contains("cannot be written"));
 
     Files.delete(filler);
-    assertThat(data.refreshFor("next")).as("other runs need not start over").isFalse();
+    assertThat(data.refreshForRun()).as("other runs need not start over").isFalse();
     assertThat(schema).content().contains("\"rows\" : 150");
-    assertThat(said).noneMatch(line -> line.contains("earlier data"));
+    assertThat(said).noneMatch(line -> line.contains("No new run"));
   }
 
   @Test

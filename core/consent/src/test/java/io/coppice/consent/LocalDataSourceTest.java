@@ -119,15 +119,13 @@ class LocalDataSourceTest {
     export(STAYS, 200, LocalDataSourceTest::stay);
     LocalDataSource data = start();
     RunDefinition run = run(data, "privacy.epsilon=3");
-    data.onErasure(false);
-    clinic.options("keep: [age]"); // reads the same rows again
-    data.refresh();
-    assertThat(data.refresh()).isTrue();
+    assertThat(data.discard("It holds erased rows.")).isTrue();
+    assertThat(data.readNow()).isFalse();
     assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("erased rows");
 
     export("another,table", 199, i -> i + ",1");
-    data.onErasure(true);
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("erased rows");
+    data.readNow();
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("does not fit");
 
     export(STAYS, 199, LocalDataSourceTest::stay);
     data.refresh();
@@ -148,12 +146,34 @@ class LocalDataSourceTest {
     }
     data.refresh();
     assertThat(data.refresh()).isTrue();
-    assertThat(data.holdsErasedRows()).isTrue();
+    assertThat(data.isErased()).isTrue();
 
     export("", 199, row);
     data.refresh();
     data.refresh();
-    assertThat(data.holdsErasedRows()).isFalse();
+    assertThat(data.isErased()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "_fivetran_deleted, false, true",
+    "_ab_cdc_deleted_at, '', 2026-12-01T10:00:00Z",
+    "is_deleted, 0.0, 1.0",
+    "deleted_at, 9999-12-31, 2026-12-01",
+    "meta._deleted, NULL, Y"
+  })
+  void markedRowsAreErased(String title, String alive, String deleted) throws IOException {
+    export(STAYS + "," + title, 600, i -> stay(i) + "," + alive);
+    LocalDataSource data = start();
+
+    export(STAYS + "," + title, 600, i -> stay(i) + "," + (i % 5 == 0 ? deleted : alive));
+    data.readNow();
+    assertThat(data.samplesFor(run(data, "privacy.epsilon=3")).train().size()).isEqualTo(480);
+    assertThat(warnings()).anyMatch(line -> line.startsWith("Left out 120 rows that " + title));
+
+    export(STAYS + "," + title, 600, i -> stay(i) + "," + deleted);
+    assertThat(data.readNow()).as("runs that have begun must stop").isTrue();
+    assertThat(data.isErased()).isTrue();
   }
 
   private void exportMachines(String title, int machines) throws IOException {

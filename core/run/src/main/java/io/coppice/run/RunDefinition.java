@@ -669,7 +669,7 @@ public record RunDefinition(
             ? UnitMasks.ofWidth(
                 architecture().stack(), Math.min(SOLO_WIDTH, definition.getPruning().getMaxWidth()))
             : Mask.full(layout());
-    return new SoloTrainer(architecture(), loss(), mask, initial, new float[initial.length], pause);
+    return new SoloTrainer(architecture(), loss(), mask, initial, pause);
   }
 
   /**

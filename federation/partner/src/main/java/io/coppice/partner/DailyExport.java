@@ -1,8 +1,9 @@
 package io.coppice.partner;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
+import io.coppice.common.WholeFile;
 import io.coppice.consent.LocalDataSource;
-import io.coppice.partner.Export.Erasure;
 import io.coppice.partner.Export.Outcome;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -20,60 +21,50 @@ final class DailyExport {
 
   private final Export export;
   private final Consumer<Diagnostic> say;
-  private Instant triedAt = Instant.now();
-  private Erasure erasure = Erasure.NONE;
-  private boolean hasFailed;
+  private Instant due = Instant.MIN;
 
-  /** Renews it now. A failure ends the start only if there is no previous file. */
-  DailyExport(Export export, Consumer<Diagnostic> say) throws InterruptedException {
+  /** The file's time after the last attempt. A file that was deleted or restored is renewed. */
+  private long modified;
+
+  DailyExport(Export export, Consumer<Diagnostic> say) {
     this.export = export;
     this.say = say;
-    Outcome first = export.renew(say);
-    if (first.failure().isPresent() && Files.notExists(export.file())) {
-      throw first.failure().get();
-    }
-    take(first);
   }
 
-  /** Returns whether it was due. */
-  boolean renewIfDue() throws InterruptedException {
-    Instant due =
-        hasFailed
-            ? triedAt.plus(AFTER_FAILURE)
-            : Instant.ofEpochMilli(export.file().toFile().lastModified()).plus(MAX_AGE);
-    if (Instant.now().isBefore(due)) {
+  /**
+   * Renews the export if that is due, and lets the data follow it. Returns whether they changed.
+   */
+  boolean renewIfDue(LocalDataSource data) throws InterruptedException {
+    if (Instant.now().isBefore(due) && modified == export.file().toFile().lastModified()) {
       return false;
     }
-    triedAt = Instant.now();
-    hasFailed = true; // also if it throws
-    take(export.renew(say));
-    return true;
+    Outcome outcome = renew();
+    if (outcome.failure().isPresent()) {
+      String why = outcome.failure().get().getMessage();
+      if (outcome.isOutdated() || Files.notExists(export.file())) {
+        return data.discard(why + " The next attempt is in an hour.");
+      }
+      say.accept(
+          Diagnostic.warning(
+              "export-failed",
+              "%s The previous snapshot stays; the next attempt is in an hour.",
+              why));
+    }
+    return data.readNow();
   }
 
-  private void take(Outcome outcome) {
-    hasFailed = outcome.failure().isPresent();
-    if (erasure != Erasure.STILL_IN_FILE || outcome.erasure() != Erasure.NONE) {
-      erasure = outcome.erasure();
-    } else if (!hasFailed) {
-      erasure = Erasure.REMOVED;
+  Outcome renew() throws InterruptedException {
+    due = Instant.now().plus(AFTER_FAILURE); // also if it throws
+    try {
+      Outcome outcome = export.renew(say);
+      if (outcome.failure().isEmpty()) {
+        due = Instant.now().plus(MAX_AGE);
+      } else if (outcome.isOutdated()) {
+        Failures.closeQuietly(() -> WholeFile.delete(export.file()), "the outdated export");
+      }
+      return outcome;
+    } finally {
+      modified = export.file().toFile().lastModified();
     }
-    outcome
-        .failure()
-        .map(
-            why ->
-                Diagnostic.warning(
-                    "export-failed",
-                    "%s %s next attempt is in an hour.",
-                    why.getMessage(),
-                    Files.exists(export.file()) ? "The previous snapshot stays; the" : "The"))
-        .ifPresent(say);
-  }
-
-  /** Keeps erased rows from all runs. Returns whether the last renewal has found any. */
-  boolean protect(LocalDataSource data) {
-    if (erasure != Erasure.NONE) {
-      data.onErasure(erasure == Erasure.REMOVED);
-    }
-    return erasure != Erasure.NONE;
   }
 }

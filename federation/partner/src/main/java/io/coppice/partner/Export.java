@@ -9,20 +9,15 @@ import java.util.function.Consumer;
 /** Writes a partner's table from another system, such as a Kafka topic. */
 public interface Export {
 
-  /** What became of rows that the file had, and that the other system has erased since. */
-  enum Erasure {
-    NONE,
-    REMOVED,
-    STILL_IN_FILE
-  }
-
   /**
-   * @param failure why the file was not replaced. It may still have lost erased rows
+   * @param failure why the file was not replaced
+   * @param isOutdated whether the other system has newer data, so that the previous file must not
+   *     be used. After a mere outage, that file is still the newest export
    */
-  record Outcome(Erasure erasure, Optional<UserError> failure) {}
+  record Outcome(Optional<UserError> failure, boolean isOutdated) {}
 
   Path file();
 
-  /** Replaces the file at once, or keeps the previous one. */
+  /** Replaces the file at once, or says why it cannot. It may delete an outdated file. */
   Outcome renew(Consumer<Diagnostic> say) throws InterruptedException;
 }

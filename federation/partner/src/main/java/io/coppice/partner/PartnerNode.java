@@ -9,6 +9,7 @@ import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
+import io.coppice.common.Figures;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Budget;
@@ -332,19 +333,13 @@ public final class PartnerNode implements AutoCloseable {
     given.rememberAnswers();
     trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
     device = trainer.isEmpty() && ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1);
-    export =
-        given.export.isPresent()
-            ? Optional.of(new DailyExport(given.export.get(), this::say))
-            : Optional.empty();
+    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
+    export = given.export.map(source -> new DailyExport(source, this::say));
     Optional<LocalDataSource> data =
         trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
-    data.ifPresent(own -> warmUp(own.newest()));
-    export.ifPresent(own -> own.protect(data.orElseThrow()));
-    if (data.filter(own -> !own.newest().features().isEmpty()).isPresent()) {
-      home.openNoiseQuestion();
-    }
+    data.flatMap(LocalDataSource::usable).ifPresent(this::warmUp);
+    data.ifPresent(this::openNoiseQuestion);
     Questions.askNoise(home, given.approver, this::mention);
-    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
 
     Invitation invitation = given.invitation;
     connection = () -> home.connect(invitation, member);
@@ -376,9 +371,19 @@ public final class PartnerNode implements AutoCloseable {
             log, identity, List.of(), workload, device, DeviceLink.ofSpeed("100mbit"), meters);
   }
 
+  private void openNoiseQuestion(LocalDataSource data) {
+    if (data.usable().filter(rows -> !rows.features().isEmpty()).isPresent()) {
+      home.openNoiseQuestion();
+    }
+  }
+
+  /** The answer stays while there are no data to tell whether it is still needed. */
   private void noteDeclaration(Optional<LocalDataSource> data) {
-    home.noteDeclaration(
-        data.filter(own -> own.newest().grouping().describesNoPeople()).isPresent());
+    if (data.isEmpty()) {
+      home.noteDeclaration(false);
+    }
+    data.flatMap(LocalDataSource::usable)
+        .ifPresent(rows -> home.noteDeclaration(rows.grouping().describesNoPeople()));
   }
 
   private static boolean ownsProcess() {
@@ -394,15 +399,35 @@ public final class PartnerNode implements AutoCloseable {
     }
   }
 
-  private LocalDataSource readData(Builder given) {
+  /** A partner that has taken part starts even without its data, because others need its keeper. */
+  private LocalDataSource readData(Builder given) throws InterruptedException {
     Path path =
         given
             .data
             .or(home::data)
             .orElseThrow(
                 () -> UserError.badInput("--data is missing: name your file or directory."));
-    LocalDataSource data =
-        UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
+    LocalDataSource data;
+    if (home.hasConsented() && consent.state().isWithdrawn()) {
+      data = LocalDataSource.unread(home, path, this::say);
+    } else if (home.hasConsented()
+        && home.data().equals(Optional.of(path.toAbsolutePath().normalize()))) {
+      data = LocalDataSource.unread(home, path, this::say);
+      if (export.isPresent()) {
+        export.get().renewIfDue(data);
+      }
+      data.readNow();
+    } else {
+      if (export.isPresent()) {
+        Failures.throwIf(export.get().renew().failure(), failure -> failure);
+      }
+      data = UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
+    }
+    Path pulled = home.file(PartnerHome.SNAPSHOT).toAbsolutePath().normalize();
+    if (home.data().equals(Optional.of(pulled))
+        && !pulled.startsWith(path.toAbsolutePath().normalize())) {
+      home.deletePulledRows(); // those of an earlier topic would get no more erasures
+    }
     home.remember(path);
     return data;
   }
@@ -423,7 +448,7 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   private void takePart() {
-    isWithdrawn = consent.state().isWithdrawn();
+    noteWithdrawal();
     RelayTransport.of(log.cluster()).onReconnection(this::mention);
     RelayTransport.of(log.cluster()).onProgress(this::detail);
     tasks.every(LOOK, new Watch());
@@ -436,7 +461,7 @@ public final class PartnerNode implements AutoCloseable {
 
   /** Lets {@code run start} choose an epsilon that this partner accepts. */
   private void tellTerms(Set<String> openRuns, Optional<LocalDataSource> data) {
-    boolean isPerPerson = data.filter(own -> own.schema().hasIdentifier()).isPresent();
+    boolean isPerPerson = data.filter(LocalDataSource::hasIdentifier).isPresent();
     long budgetChanged = home.file(PartnerHome.BUDGET).toFile().lastModified();
     List<?> basis = List.of(home.noise(), home.limit(), openRuns, isPerPerson, budgetChanged);
     if (basis.equals(termsBasis) && !toldTerms.isEmpty()) {
@@ -572,25 +597,32 @@ public final class PartnerNode implements AutoCloseable {
 
     OwnFiles(LocalDataSource data) {
       this.data = data;
-      baseline = new LocalBaseline(home, log, device, PartnerNode.this::say);
-      baseline.onNewSamples(data.newest());
+      baseline = new LocalBaseline(home, log, device, data, PartnerNode.this::say);
+      baseline.onNewSamples();
     }
 
     void watch() {
       tasks.every(data.interval(), this::takeNewData);
-      export.ifPresent(own -> tasks.every(data.interval(), () -> renew(own)));
+
       tasks.every(Duration.ofSeconds(1), this::compute);
     }
 
     private void compute() {
-      if (!isWithdrawn && !data.holdsErasedRows()) {
-        baseline.computeNext(data);
+      if (!isWithdrawn) {
+        baseline.computeNext();
       }
     }
 
-    private void renew(DailyExport own) {
+    private void takeNewData() {
+      if (isWithdrawn || home.hasWithdrawn()) {
+        home.deletePulledRows(); // also those of a pull that was under way
+        data.forget();
+        baseline.onNewSamples();
+        return;
+      }
       try {
-        if (!isWithdrawn && own.renewIfDue() && own.protect(data)) {
+        boolean isRenewed = export.isPresent() && export.get().renewIfDue(data);
+        if (isRenewed || data.refresh()) {
           onNewData(List.of());
         }
       } catch (InterruptedException e) {
@@ -598,16 +630,10 @@ public final class PartnerNode implements AutoCloseable {
       }
     }
 
-    private void takeNewData() {
-      if (!isWithdrawn && data.refresh()) {
-        onNewData(List.of());
-      }
-    }
-
     private void onNewData(List<String> upToDate) {
       told.clear();
-      baseline.onNewSamples(data.newest());
       agent.rejoin(upToDate);
+      baseline.onNewSamples();
     }
 
     private void sayOnce(String subject, Diagnostic line) {
@@ -619,11 +645,12 @@ public final class PartnerNode implements AutoCloseable {
     @Override
     public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
       if (consent.state().isWithdrawn()) {
-        return Optional.of(data.schema()); // the run is refused, so it must not cause a reading
+        return Optional.empty(); // the run is refused, so it must not cause a reading
       }
-      if (data.refreshFor(run.id())) { // the next look may be minutes away
+      if (data.refreshForRun()) { // the next look may be minutes away
         onNewData(List.of(run.id()));
       }
+      openNoiseQuestion(data); // the start may have had no data
       MappingAdvice.onUnknownClasses(data.newest(), run.dataSpec())
           .ifPresent(
               advice ->
@@ -708,6 +735,14 @@ public final class PartnerNode implements AutoCloseable {
     if (isWithdrawn && !before) {
       agent.rejoin(List.of()); // also stops a round that is being trained
       say(Diagnostic.info("You have withdrawn your consent, so no run uses your data any more."));
+      List<Path> personal = new ModelStore(home).personalFiles();
+      if (!personal.isEmpty()) {
+        say(
+            Diagnostic.warning(
+                "personal-models-remain",
+                "These personal models still hold your rows: %s. 'coppice join --withdraw' offers to delete them.",
+                Figures.list(personal, personal.size())));
+      }
     }
   }
 

@@ -64,10 +64,18 @@ public final class TerminalApprover implements Approver {
 
         The model that you keep is usually personalised with your data. It answers better than the common
         model, but noise does not protect your data in it, so its readers can learn about single rows.
+        It is made again when your data change, and comparing two versions can reveal who came or left.
         After a no, %s gets the common model. To be asked again, give '--share none' once.
         """,
         directory);
     return line("Share your personalised models there? [y/N]").orElse("").startsWith("y");
+  }
+
+  /** For Coppice's own commands: asks whether to delete these models. No answer counts as no. */
+  public boolean deletesPersonal(List<Path> files) {
+    out.printf("%nThese personal models were made from your rows, and can reveal them:%n");
+    files.forEach(file -> out.println("  " + file));
+    return line("Delete them, and use the common models instead? [y/N]").orElse("").startsWith("y");
   }
 
   private String explainRenewal() {

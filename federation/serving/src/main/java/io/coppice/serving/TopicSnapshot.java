@@ -3,6 +3,7 @@ package io.coppice.serving;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
@@ -12,31 +13,33 @@ import io.coppice.data.table.TextRecords;
 import io.coppice.partner.Export;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
 import java.io.BufferedOutputStream;
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
-import java.util.LinkedHashMap;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.ListOffsetsResult.ListOffsetsResultInfo;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 
 /**
  * Writes the committed rows of a topic into a file of JSON lines. It always reads from the
- * beginning, because tombstones expire, and an incremental reader could miss an erasure.
+ * beginning, because tombstones expire, and an incremental reader could miss an erasure. The file's
+ * time of modification is that of the newest record.
  */
 public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Export {
 
@@ -53,13 +56,19 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
 
   @Override
   public Outcome renew(Consumer<Diagnostic> say) throws InterruptedException {
-    TopicRows found = new TopicRows(topic, rows);
-    Map<Long, Integer> erased = null;
+    int partitions;
     try {
-      long records = read(found, say);
-      erased = lines(row -> found.isErased(row, true));
+      partitions = topic.describe().partitions();
+    } catch (UserError failure) {
+      // The file stays, because the name may be a typo.
+      boolean isGone = Failures.root(failure) instanceof UnknownTopicOrPartitionException;
+      return new Outcome(Optional.of(failure), isGone);
+    }
+    TopicRows found = new TopicRows(topic, rows, partitions);
+    try {
+      long records = read(found, partitions, say);
       List<byte[]> table = found.table();
-      write(table);
+      write(table, found.newest());
       found.warnings().forEach(say);
       say.accept(
           Diagnostic.info(
@@ -69,17 +78,26 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
               Figures.count(records, "record"),
               topic.name(),
               Figures.count(found.deletedKeys(), "deleted key")));
-      return new Outcome(erased.isEmpty() ? Erasure.NONE : Erasure.REMOVED, Optional.empty());
+      return new Outcome(Optional.empty(), false);
     } catch (UserError failure) {
-      erased = erased != null ? erased : lines(row -> found.isErased(row, false));
-      return new Outcome(blank(erased, say), Optional.of(failure));
+      boolean isOutage =
+          failure.mayCome()
+              || failure.getCause() instanceof KafkaException
+              || failure.getCause() instanceof ExecutionException
+              || failure.getCause() instanceof RegistryException;
+      boolean isOutdated = !isOutage || hasRow(found::mayHaveErased);
+      if (isOutdated && Files.exists(file)) {
+        discard(say);
+      }
+      return new Outcome(Optional.of(failure), isOutdated);
     }
   }
 
   /** Reads up to the offsets at which the partitions end now, and returns the count of records. */
-  private long read(TopicRows found, Consumer<Diagnostic> say) throws InterruptedException {
+  private long read(TopicRows found, int count, Consumer<Diagnostic> say)
+      throws InterruptedException {
     List<TopicPartition> partitions =
-        IntStream.range(0, topic.describe().partitions())
+        IntStream.range(0, count)
             .mapToObj(number -> new TopicPartition(topic.name(), number))
             .toList();
     Map<TopicPartition, ListOffsetsResultInfo> written = topic.ends(partitions);
@@ -165,7 +183,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
     }
   }
 
-  private void write(List<byte[]> table) {
+  private void write(List<byte[]> table, Instant newest) {
     try {
       WholeFile.writeSecret(
           file,
@@ -176,66 +194,38 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
                 out.write('\n');
               }
             }
+            Files.setLastModifiedTime(part, FileTime.from(newest));
           });
     } catch (IOException e) {
       throw UserError.failed(e, "The snapshot cannot be written to %s: %s.", file, e.getMessage());
     }
   }
 
-  /** The start and the length of some lines in the previous snapshot. */
-  private Map<Long, Integer> lines(Predicate<Map<String, Object>> isChosen) {
-    Map<Long, Integer> chosen = new LinkedHashMap<>();
-    try (BufferedReader text = Files.newBufferedReader(file, ISO_8859_1)) {
-      long start = 0;
-      for (String line = text.readLine(); line != null; line = text.readLine()) {
-        if (!line.isBlank() && isChosen.test(TextRecords.json(line.getBytes(ISO_8859_1)))) {
-          chosen.put(start, line.length());
-        }
-        start += line.length() + 1;
-      }
+  /** Whether the previous snapshot has such a row. */
+  private boolean hasRow(Predicate<Map<String, Object>> isWanted) {
+    try (Stream<String> lines = Files.lines(file, ISO_8859_1)) {
+      return lines
+          .filter(line -> !line.isBlank())
+          .map(line -> TextRecords.json(line.getBytes(ISO_8859_1)))
+          .anyMatch(isWanted);
     } catch (IOException | DataFormatException _) {
-      // There is no previous snapshot that anybody could train on.
-    }
-    return chosen;
-  }
-
-  /** Overwrites erased rows with spaces, because that works on a full disk. */
-  private Erasure blank(Map<Long, Integer> erased, Consumer<Diagnostic> say) {
-    if (erased.isEmpty()) {
-      return Erasure.NONE;
-    }
-    String count = Figures.count(erased.size(), "erased row");
-    try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
-      FileTime taken = Files.getLastModifiedTime(file);
-      for (Map.Entry<Long, Integer> line : erased.entrySet()) {
-        out.seek(line.getKey());
-        out.write(" ".repeat(line.getValue()).getBytes(ISO_8859_1));
-      }
-      out.getFD().sync();
-      // The snapshot keeps its age, but a running partner must see a change.
-      Files.setLastModifiedTime(file, FileTime.from(taken.toInstant().plusSeconds(2)));
-      say.accept(Diagnostic.info("Removed %s from the previous snapshot.", count));
-      return Erasure.REMOVED;
-    } catch (IOException _) {
-      return discard(count, say);
+      return false; // nobody could train on it
     }
   }
 
-  /** A later process would not know of the erasure, and would train on the file. */
-  private Erasure discard(String count, Consumer<Diagnostic> say) {
+  /** A later process would train on the previous snapshot, although it may hold erased rows. */
+  private void discard(Consumer<Diagnostic> say) {
     try {
       WholeFile.delete(file);
       say.accept(
-          Diagnostic.info("Deleted %s, because it held %s and could not be changed.", file, count));
-      return Erasure.REMOVED;
+          Diagnostic.info(
+              "Deleted the previous snapshot %s, because it may hold erased rows.", file));
     } catch (IOException _) {
       say.accept(
           Diagnostic.warning(
               "erased-rows-remain",
-              "%s cannot be changed, and still holds %s. It must not be used for training.",
-              file,
-              count));
-      return Erasure.STILL_IN_FILE;
+              "%s cannot be deleted, and may hold erased rows. It must not be used for training.",
+              file));
     }
   }
 }

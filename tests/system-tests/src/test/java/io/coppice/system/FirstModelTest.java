@@ -91,16 +91,16 @@ class FirstModelTest extends CoalitionStory {
 
     List<Diagnostic> said = new ArrayList<>();
     LocalDataSource data = new LocalDataSource(home, hospital.file("patients.csv"), said::add);
-    LocalBaseline models = new LocalBaseline(home, log, new SharedDevice(1), said::add);
+    LocalBaseline models = new LocalBaseline(home, log, new SharedDevice(1), data, said::add);
     models.onRuns(Set.of(run.id()), Set.of());
-    models.computeNext(data);
+    models.computeNext();
     assertThat(home.file("current")).doesNotExist();
 
     LateEnd.isHidden = _ -> false;
     Await.until(
         "the partner has its model",
         () -> {
-          models.computeNext(data);
+          models.computeNext();
           return Files.exists(home.file("current/model.onnx"));
         },
         said::toString);

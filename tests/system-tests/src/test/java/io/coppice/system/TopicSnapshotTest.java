@@ -223,9 +223,9 @@ class TopicSnapshotTest extends CoalitionStory {
     assertThat(admin.listGroups().all().get()).isEmpty();
 
     assertThat(pull("stays", options).err()).contains("schema registry");
-    assertThat(pull("stays", "--rows", "latest").err()).contains("needs schema.registry.url");
     assertThat(pull("stays").err()).contains("needs --rows");
-    assertThat(rows()).containsExactlyInAnyOrderElementsOf(table.values());
+    assertThat(rows()).as("after an outage").containsExactlyInAnyOrderElementsOf(table.values());
+    assertThat(pull("stays", "--rows", "latest").err()).contains("needs schema.registry.url");
   }
 
   @Test
@@ -251,20 +251,10 @@ class TopicSnapshotTest extends CoalitionStory {
     Path obstacle = Files.createDirectories(directory.resolve("rows.jsonl.part/full"));
     CommandRun unwritten = pull("odd", "--rows", "latest");
     assertThat(unwritten.err()).contains("cannot be written");
-    assertThat(unwritten.out()).contains("Removed 1 erased row");
-    assertThat(rows()).hasSize(3).noneMatch(row -> row.contains("'c'"));
+    assertThat(unwritten.out()).contains("Deleted the previous snapshot");
+    assertThat(directory.resolve("rows.jsonl")).doesNotExist();
     Files.delete(obstacle);
     assertThat(pull("odd", "--rows", "all").err()).contains("offset 3 of odd-1 deletes a row");
-
-    send("odd", 1, "a", "{'x':5}");
-    send("odd", 1, "d", null);
-    assertThat(pull("odd", "--rows", "latest").err()).contains("has a key that is also in");
-    assertThat(rows()).containsExactly(a, "{'x':4,'kafka_key':'e'}");
-
-    create("truncated", Map.of());
-    send("truncated", 0, null, "{'after':null,'op':'t'}");
-    assertThat(pull("truncated", "--rows", "latest").err()).contains("has no key");
-    assertThat(rows()).isEmpty();
   }
 
   @Test
@@ -280,22 +270,18 @@ class TopicSnapshotTest extends CoalitionStory {
   }
 
   @Test
-  void aRefusedTopicStillErasesTheKeysThatItLacks() throws Exception {
+  void aSnapshotHasTheAgeOfItsNewestRecordAndGoesWithARefusal() throws Exception {
     create("moved", Map.of());
-    send("moved", 0, "gone", "{'x':1}");
-    send("moved", 0, "a", "{'x':2}");
+    long written = daysAgo(200).toMillis();
+    producer
+        .send(new ProducerRecord<>("moved", 0, written, "a".getBytes(UTF_8), "{}".getBytes(UTF_8)))
+        .get();
     pull("moved", "--rows", "latest");
-    var first = Map.of(new TopicPartition("moved", 0), RecordsToDelete.beforeOffset(1));
-    admin.deleteRecords(first).all().get();
-    send("moved", 1, "a", "{'x':3}");
-    assertThat(pull("moved", "--rows", "latest").err()).contains("has a key that is also in");
-    assertThat(rows()).containsExactly("{'x':2,'kafka_key':'a'}");
+    assertThat(directory.resolve("rows.jsonl").toFile().lastModified()).isEqualTo(written);
 
-    create("keyless", Map.of());
-    send("keyless", 0, null, "{'x':1}");
-    pull("keyless", "--rows", "all");
-    assertThat(pull("keyless", "--rows", "latest").err()).contains("has no key");
-    assertThat(rows()).containsExactly("{'x':1}");
+    send("moved", 1, "a", "{'x':3}");
+    assertThat(pull("moved", "--rows", "latest").err()).contains("also in", "new topic");
+    assertThat(directory.resolve("rows.jsonl")).doesNotExist();
   }
 
   @Test
@@ -364,11 +350,22 @@ class TopicSnapshotTest extends CoalitionStory {
     joins.get(east).await("patients.csv needs more than the available memory");
 
     start("--run second --rounds 2 --from first");
+    joins.get(east).await("Run second cannot use the data");
+    reboot(east);
+    joins.get(east).await("Ready.");
+    write(east.file("patients.csv"), lines.getFirst(), lines.subList(151, 351));
     watch("second");
     assertThat(snapshot).content().doesNotContain("\"P7\"");
     // The erased person leaves with 49 others, so that no sum shows who it was.
     assertThat(running.output()).contains("Run second uses 100 of your 149 samples");
-    assertThat(joins.get(east).output()).contains("Run second starts with your earlier data");
+
+    Path options = Files.writeString(snapshot.resolveSibling("data.yaml"), "# the owner's");
+    homeOf(north).withdraw();
+    reboot(north);
+    joins.get(north).await("Ready.");
+    assertThat(joins.get(north).output()).contains("You have withdrawn").doesNotContain("Reading");
+    assertThat(snapshot).doesNotExist();
+    assertThat(options).exists();
   }
 
   private static FileTime daysAgo(int days) {

@@ -203,7 +203,7 @@ class TwelveMonthsTest extends CoalitionStory {
         operator.start(
             "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --pruning prunefl --density 0.3 --set pruning.max-decrease=0.6 --set pruning.reconfigure-every=2 --set evaluation.every=2"
                 .split(" "));
-    starting.await("east-agent does not take part: the data do not match the run");
+    starting.await("east-agent does not take part: the data are not ready");
     joins.get(east).await("mean texture");
     starting.signal("STOP");
     write(east.file("patients.csv"), head, rows.subList(200, 320));
@@ -248,8 +248,10 @@ class TwelveMonthsTest extends CoalitionStory {
 
     write(north.file("patients.csv"), head, rows.subList(80, 180));
     joins.get(north).await("on your 50 new samples");
+    byte[] sound = Files.readAllBytes(west.file("patients.csv"));
     write(west.file("patients.csv"), head.replace("mean area", "remarks"), rows.subList(320, 450));
-    joins.get(west).await("Your earlier data stay in use");
+    joins.get(west).await("No new run gets your data");
+    Files.write(west.file("patients.csv"), sound);
     month(4);
     assertThat(joins.get(north).output()).doesNotContain("of your 100 samples");
   }

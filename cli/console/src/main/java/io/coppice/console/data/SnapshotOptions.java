@@ -6,6 +6,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.serving.OwnTopic;
 import io.coppice.serving.TopicSnapshot;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -41,7 +42,7 @@ public final class SnapshotOptions {
 
   /** Where a partner keeps its snapshot. The owner's data.yaml belongs beside it. */
   public static Path snapshotIn(PartnerHome home) {
-    return home.file("snapshot/rows.jsonl").toAbsolutePath().normalize();
+    return home.file(PartnerHome.SNAPSHOT).toAbsolutePath().normalize();
   }
 
   /**
@@ -57,6 +58,9 @@ public final class SnapshotOptions {
     if (resumes) {
       rows = rows != null ? rows : TopicSnapshot.Rows.valueOf(last.get(1));
       config = config != null || last.size() < 3 ? config : Path.of(last.get(2));
+      if (home.hasWithdrawn() && config != null && Files.notExists(config)) {
+        config = null; // the owner has removed its password, but the keeper must start
+      }
     } else if (!isTopic(data)) {
       if (rows != null || config != null) {
         throw UserError.badInput("--rows and --kafka-config need --data kafka://HOST:PORT/TOPIC.");
@@ -68,8 +72,8 @@ public final class SnapshotOptions {
     home.subdirectory("snapshot");
     List<String> now = lines(address);
     if (!now.equals(last)) {
-      if (!last.isEmpty()) {
-        replace(snapshot);
+      if (!last.isEmpty() && !home.hasWithdrawn()) {
+        replace(snapshot, home.file(PartnerHome.TRIAL_SNAPSHOT));
       }
       home.write(TOPIC, "The topic that this partner trains from.", now.stream());
     }
@@ -77,8 +81,9 @@ public final class SnapshotOptions {
   }
 
   /** Tries a changed source in another file, so that a typo leaves the previous snapshot alone. */
-  private static void replace(TopicSnapshot snapshot) throws IOException, InterruptedException {
-    Path trial = snapshot.file().resolveSibling("trial.jsonl");
+  private static void replace(TopicSnapshot snapshot, Path trial)
+      throws IOException, InterruptedException {
+
     Optional<UserError> failure =
         new TopicSnapshot(snapshot.topic(), snapshot.rows(), trial).renew(_ -> {}).failure();
     if (failure.isPresent()) {

@@ -33,7 +33,8 @@ final class ModelUseCommand extends Subcommand {
                     () -> UserError.failed("You have no model before %s.", store.current()))
             : name);
     out.printf(
-        "The current model is %s. Only a later run of its series replaces it.%n", store.current());
+        "The current model is %s. It stays the base of any personal model, until a later run of its series replaces it.%n",
+        store.current());
     ModelCard.read(store.file(store.current())).notes(Instant.now()).forEach(out::println);
   }
 }

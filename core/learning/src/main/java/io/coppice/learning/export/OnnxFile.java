@@ -7,8 +7,6 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Target;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.BlendGraph;
@@ -194,26 +192,14 @@ public final class OnnxFile {
                 inUnit(model)));
   }
 
-  /**
-   * The parameters of a file whose output has the unit of the target. The last layer is linear, so
-   * it can undo the scaling.
-   */
+  /** The parameters of a file whose output has the unit of the target. */
   private static float[] inUnit(TrainedModel model) {
-    if (model.data().target().isEmpty()) {
-      return model.parameters();
-    }
-    Target target = model.data().target().get();
-    float[] parameters = model.parameters().clone();
-    ParameterTensor last = model.layout().tensors().getLast();
-    for (ParameterTensor tensor : model.layout().tensors()) {
-      if (tensor.layer().equals(last.layer())) {
-        for (int i = tensor.offset(); i < tensor.offset() + tensor.size(); i++) {
-          double scaled = target.deviation() * parameters[i];
-          parameters[i] = (float) (tensor.role() == Role.BIAS ? target.mean() + scaled : scaled);
-        }
-      }
-    }
-    return parameters;
+    return model
+        .data()
+        .target()
+        .map(target -> model.scaledTo(new Target(0, 1, target.unit())))
+        .orElse(model)
+        .parameters();
   }
 
   /** The user's own graph with the trained weights. */

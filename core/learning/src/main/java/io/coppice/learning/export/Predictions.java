@@ -75,6 +75,11 @@ public final class Predictions {
       return size() > tolerance + CHANCE * standardError;
     }
 
+    /** Whether chance does not explain it. */
+    public boolean isSignificant() {
+      return size() > CHANCE * standardError;
+    }
+
     /** Returns the absolute difference. */
     public double size() {
       return Math.abs(predicted - actual);

@@ -5,10 +5,12 @@ import static io.coppice.common.Preconditions.checkArgument;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.PixelScaling;
+import io.coppice.data.Target;
 import io.coppice.data.image.ImageInput;
 import io.coppice.data.image.Images;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
+import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
@@ -170,5 +172,38 @@ public record TrainedModel(
     return Optional.ofNullable(architecture.onnx())
         .map(graph -> OnnxNetwork.of(graph).metadata().get(OnnxNetwork.SOURCE))
         .orElse("");
+  }
+
+  /**
+   * Returns the network of a regression with its output in another scale. It predicts the same
+   * numbers, because the last layer is linear. A blend is left out.
+   */
+  public TrainedModel scaledTo(Target other) {
+    Target own = data.target().orElseThrow();
+    float[] scaled = parameters.clone();
+    ParameterTensor last = layout().tensors().getLast();
+    for (ParameterTensor tensor : layout().tensors()) {
+      if (tensor.layer().equals(last.layer())) {
+        for (int i = tensor.offset(); i < tensor.end(); i++) {
+          double inUnit = own.deviation() * parameters[i];
+          double shifted =
+              tensor.role() == ParameterTensor.Role.BIAS
+                  ? own.mean() - other.mean() + inUnit
+                  : inUnit;
+          scaled[i] = (float) (shifted / other.deviation());
+        }
+      }
+    }
+    return new TrainedModel(
+        run,
+        round,
+        maskVersion,
+        architecture,
+        loss,
+        data.predicting(other),
+        mask,
+        scaled,
+        privacy,
+        offsets);
   }
 }

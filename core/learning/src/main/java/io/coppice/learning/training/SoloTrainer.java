@@ -10,8 +10,7 @@ import java.util.Random;
 /** Trains on one partner's data, for as long as held-out samples show a gain. Not thread-safe. */
 /*
  *  It tries ever longer trainings, each with a learning rate that falls to 0. Weights are pulled
- *  towards a prior, the more the fewer samples there are. With the common model as the prior, that
- *  is L2-SP (Li, Grandvalet and Davoine, 2018).
+ *  towards 0, the more the fewer samples there are.
  */
 public final class SoloTrainer {
 
@@ -49,21 +48,19 @@ public final class SoloTrainer {
   private final Loss loss;
   private final Mask mask;
   private final float[] start;
-  private final float[] prior;
+
   private final Runnable pause;
 
   /**
    * @param start all parameters, in layout order
-   * @param prior likewise
    * @param pause called between steps; it may wait for more urgent work
    */
-  public SoloTrainer(
-      Architecture network, Loss loss, Mask mask, float[] start, float[] prior, Runnable pause) {
+  public SoloTrainer(Architecture network, Loss loss, Mask mask, float[] start, Runnable pause) {
     this.network = network;
     this.loss = loss;
     this.mask = mask;
     this.start = start;
-    this.prior = prior;
+
     this.pause = pause;
   }
 
@@ -91,7 +88,7 @@ public final class SoloTrainer {
   }
 
   /** One training. It takes smaller steps if those of the plan diverge. */
-  public Trial trial(Plan plan, Dataset train, Dataset heldOut) {
+  private Trial trial(Plan plan, Dataset train, Dataset heldOut) {
     float[] model = train(plan, train);
     double found = loss(model, heldOut);
     return Double.isFinite(found) || plan.rate() < 1e-4
@@ -100,7 +97,7 @@ public final class SoloTrainer {
   }
 
   /** The mean loss of a model; infinite if it is no number. */
-  public double loss(float[] model, Dataset samples) {
+  private double loss(float[] model, Dataset samples) {
     try (Evaluator evaluator = new Evaluator(network, loss)) {
       double found = evaluator.evaluate(model, mask, samples).meanLoss();
       return Double.isNaN(found) ? Double.POSITIVE_INFINITY : found;
@@ -133,7 +130,7 @@ public final class SoloTrainer {
   private void pull(float[] model, float share) {
     for (ParameterTensor weights : network.layout().prunable()) {
       for (int i = weights.offset(); i < weights.end(); i++) {
-        model[i] += share * (prior[i] - model[i]);
+        model[i] -= share * model[i];
       }
     }
   }

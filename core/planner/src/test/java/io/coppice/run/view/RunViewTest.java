@@ -76,7 +76,7 @@ class RunViewTest {
         .containsExactly(entry("a", "has not joined"));
     stayAway(view, run, keys);
     String reason =
-        "does not take part: the data do not match the run; the partner's own terminal shows the details";
+        "does not take part: the data are not ready; the partner's own terminal shows the details";
     assertThat(RunStatus.of(view).missing()).containsExactly(entry("a", reason));
     assertThat(RunJson.of(view, Optional.empty()).at("/absent/0").asText())
         .isEqualTo("a " + reason);

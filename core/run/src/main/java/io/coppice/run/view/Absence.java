@@ -74,8 +74,7 @@ public final class Absence {
   static String text(AgentAbsent absent) {
     return START
         + switch (absent.getReason()) {
-          case DATA ->
-              "the data do not match the run; the partner's own terminal shows the details";
+          case DATA -> "the data are not ready; the partner's own terminal shows the details";
           case SAMPLES -> "there are too few samples for a private run";
           case NETWORK -> "the device cannot train this network, or has too little memory for it";
           case PRIVACY -> "the owner allows only private runs with known partners";

@@ -1,10 +1,12 @@
 package io.coppice.run.view;
 
+import io.coppice.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
+import java.util.List;
 
 /** Turns the models in a log into ones that predict. */
 public final class TrainedModels {
@@ -17,17 +19,28 @@ public final class TrainedModels {
    * @throws IllegalArgumentException if Coppice has no layers for the network
    */
   public static TrainedModel of(EventLog log, RunDefinition run, RunModel model) {
+    DataSpec data = run.dataSpec();
     return new TrainedModel(
         run.id(),
         model.round(),
         model.maskVersion(),
         run.architecture(),
         run.loss(),
-        run.dataSpec(),
+        hasCountedShares(log, run) ? data : data.with(data.classes(), List.of()),
         model.mask(),
         model.parameters(),
         String.join(" ", PrivacyGuarantee.of(run, log::runs).ofModel()),
         run.logitOffsets());
+  }
+
+  /** Without statistics, the class shares are only those of the operator's own samples. */
+  private static boolean hasCountedShares(EventLog log, RunDefinition run) {
+    if (run.dataSpec().columns().isEmpty() || run.dataSpec().shares().isEmpty()) {
+      return false;
+    }
+    List<RunDefinition> all = log.runs();
+    String first = run.lineage(all).getLast();
+    return all.stream().anyMatch(one -> one.precedes(first) && log.state(one).closedRounds() > 0);
   }
 
   /** The model that {@code coppice result} takes, of a run with a closed round. */

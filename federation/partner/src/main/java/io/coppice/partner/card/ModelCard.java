@@ -12,11 +12,13 @@ import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.inference.Model;
 import io.coppice.inference.PhotoChecks;
+import io.coppice.learning.blend.Blender;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
@@ -83,6 +85,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     Architecture network = model.architecture();
     json.putArray("input").add(network.channels()).add(network.height()).add(network.width());
     json.putArray("warnings");
+    json.put("blendable", Blender.canBlend(model));
     return new ModelCard(model, json, Optional.empty());
   }
 
@@ -97,7 +100,10 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
             .map(RunFinished::getFinishedAt)
             .orElse(run.definition().getCreatedAt())
             .toString());
-    json.put("definition", run.digest());
+    json.put("definition", run.digest()).put("solvedHead", run.algorithm().solvesHead());
+    if (!model.offsets().isEmpty()) {
+      run.dataSpec().shares().forEach(json.putArray("weightedFor")::add);
+    }
     view.finished().ifPresent(_ -> json.put("seal", view.seal()));
     run.lineage(log.runs()).forEach(json.putArray("lineage")::add);
     json.put("secureAggregation", run.isPrivate())
@@ -161,6 +167,28 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
               "This model does not fit %s, because it is from before the last pruning.",
               budget.options()));
     }
+  }
+
+  /** The class shares that the run's class weights assume. They need not be the true ones. */
+  public List<Double> weightedFor() {
+    return json.has("weightedFor")
+        ? json.get("weightedFor").valueStream().map(JsonNode::asDouble).toList()
+        : model.data().shares();
+  }
+
+  /** Whether a partner can blend the model. Only the card tells whose network a file has. */
+  public boolean isBlendable() {
+    return json.path("blendable").asBoolean(Blender.canBlend(model));
+  }
+
+  /** Whether the last layer was solved, so that a partner can adjust its class shares. */
+  public boolean hasSolvedHead() {
+    return json.path("solvedHead").asBoolean();
+  }
+
+  /** The common model with the scale of its training. Its file predicts numbers in their unit. */
+  public TrainedModel asTrained() {
+    return DataSpec.read(json.get("data")).target().map(model::scaledTo).orElse(model);
   }
 
   /** That of the model's run. */
@@ -302,8 +330,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   /**
-   * The card of the model after its owner has trained it further. Public figures remain those of
-   * the common model.
+   * The card of the model after its owner has personalised it. Public figures remain those of the
+   * common model.
    */
   public ModelCard adapted(TrainedModel own) {
     ObjectNode changed = json.deepCopy().put("adapted", true).put("differentialPrivacy", false);

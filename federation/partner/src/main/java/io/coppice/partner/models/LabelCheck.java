@@ -31,7 +31,7 @@ import java.util.stream.IntStream;
 public final class LabelCheck {
 
   /** Enough for a clear result, and quick on a small device. */
-  private static final int MAX_SAMPLES = 1000;
+  static final int MAX_SAMPLES = 1000;
 
   private static final int MIN_OF_CLASS = 10;
   private static final double GOOD_AUC = 0.65;
@@ -68,7 +68,8 @@ public final class LabelCheck {
       Dataset fitted = agreed.preprocessToTrain(data);
       Metrics own =
           evaluator
-              .evaluate(model.parameters(), model.mask(), fitted.subset(some(fitted.size())))
+              .evaluate(
+                  model.parameters(), model.mask(), fitted.subset(some(fitted.size(), MAX_SAMPLES)))
               .metrics();
       return doubt((ClassMetrics) own, common.get(), classes)
           .map(
@@ -116,7 +117,7 @@ public final class LabelCheck {
     Optional<List<Integer>> pair =
         model.data().classes().size() == 2
             ? Optional.of(List.of(0, 1))
-            : new Predictions(model, data.subset(some(data.size()))).swappedLabels();
+            : new Predictions(model, data.subset(some(data.size(), MAX_SAMPLES))).swappedLabels();
     return pair.map(two -> warning.withRemedy(remedy(model.data(), two, data))).orElse(warning);
   }
 
@@ -130,8 +131,9 @@ public final class LabelCheck {
             MappingAdvice.toSwap(data, run, names.getFirst(), names.getLast()));
   }
 
-  private static int[] some(int samples) {
-    int count = Math.min(samples, MAX_SAMPLES);
+  /** Evenly spread positions among some samples. */
+  static int[] some(int samples, int most) {
+    int count = Math.min(samples, most);
     return IntStream.range(0, count).map(i -> (int) ((long) i * samples / count)).toArray();
   }
 

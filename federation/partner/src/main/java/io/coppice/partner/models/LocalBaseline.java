@@ -1,6 +1,5 @@
 package io.coppice.partner.models;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
@@ -19,17 +18,18 @@ import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adapts the model of each run to a partner, and tells it what that is worth beside a model of its
@@ -44,7 +44,13 @@ public final class LocalBaseline {
   private final EventLog log;
   private final SharedDevice device;
   private final Consumer<Diagnostic> say;
-  private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
+  private final LocalDataSource data;
+  private final PersonalModels personal;
+
+  /** The test on the newest samples, if it is still due. */
+  private final AtomicReference<@Nullable Runnable> due = new AtomicReference<>();
+
+  private final Throttle tests = new Throttle(InstantSource.system());
   private final FinishedRuns finished;
   private final AtomicBoolean hasRunEnded = new AtomicBoolean(true);
   private volatile Set<String> active = Set.of();
@@ -53,11 +59,17 @@ public final class LocalBaseline {
   private Duration pause = FIRST_PAUSE;
 
   public LocalBaseline(
-      PartnerHome home, EventLog log, SharedDevice device, Consumer<Diagnostic> say) {
+      PartnerHome home,
+      EventLog log,
+      SharedDevice device,
+      LocalDataSource data,
+      Consumer<Diagnostic> say) {
     this.home = home;
     this.log = log;
     this.device = device;
     this.say = say;
+    this.data = data;
+    personal = new PersonalModels(home, data, this::awaitIdle, InstantSource.system(), say);
     finished = new FinishedRuns(home, log, say);
   }
 
@@ -79,34 +91,52 @@ public final class LocalBaseline {
   }
 
   /** Plans a test of the last model on the samples that no run has used so far. */
-  public void onNewSamples(Dataset data) {
+  public void onNewSamples() {
+    due.set(null);
+    data.usable().ifPresent(this::planTest);
+  }
+
+  private void planTest(Dataset data) {
     DifferencingGuard guard = new DifferencingGuard(home, data);
     Instant now = Instant.now();
     if (guard.used(data, true).size() > 0 && guard.used(data, false).size() > 0) {
-      due.add(() -> last(now).ifPresent(view -> test(view, data, guard)));
+      due.set(() -> last(now).ifPresent(view -> test(view, data, guard)));
     }
   }
 
-  public void computeNext(LocalDataSource data) {
+  /** Does the work that is due. New models wait while there are no usable data to test them on. */
+  public void computeNext() {
     if (!active.isEmpty() && !device.isIdle()) {
       return;
     }
-    if (!due.isEmpty()) {
-      due.remove().run();
-    } else if (hasRunEnded.getAndSet(false)) {
-      look(data, FIRST_PAUSE);
-    } else if (lastLook.plus(pause).isBefore(Instant.now())) {
-      look(data, Collections.min(List.of(pause.multipliedBy(2), MAX_PAUSE)));
+    try {
+      try {
+        if (data.usable().isPresent()) {
+          takeNews();
+        }
+      } finally {
+        personal.renew(); // an erasure must not wait for the log
+      }
+    } catch (CancellationException _) {
+      // The partner was closed, or has no data any more.
     }
   }
 
-  private void look(LocalDataSource data, Duration untilRetry) {
+  private void takeNews() {
+    if (due.get() != null && tests.isOpen()) {
+      Optional.ofNullable(due.getAndSet(null)).ifPresent(tests::run);
+    } else if (hasRunEnded.getAndSet(false)) {
+      look(FIRST_PAUSE);
+    } else if (lastLook.plus(pause).isBefore(Instant.now())) {
+      look(Collections.min(List.of(pause.multipliedBy(2), MAX_PAUSE)));
+    }
+  }
+
+  private void look(Duration untilRetry) {
     lastLook = Instant.now();
     pause = untilRetry;
     try {
-      if (finished.takeNew(
-          (view, series, card, sum) ->
-              choose(view, series, knowing(card, view.run(), sum, data), data))) {
+      if (finished.takeNew((view, series, card, sum) -> choose(view, series, card, sum))) {
         pause = MAX_PAUSE;
       }
     } catch (InterruptedException e) {
@@ -158,9 +188,9 @@ public final class LocalBaseline {
    * spread.
    */
   private ModelCard knowing(
-      ModelCard card, RunDefinition run, Optional<long[]> sum, LocalDataSource data) {
+      ModelCard card, RunDefinition run, Optional<long[]> sum, Dataset photos) {
     try {
-      return sum.map(own -> card.knowing(run, own, data.newest(), false)).orElse(card);
+      return sum.map(own -> card.knowing(run, own, photos, false)).orElse(card);
     } catch (IllegalArgumentException e) {
       say.accept(
           Diagnostic.warning(
@@ -172,13 +202,13 @@ public final class LocalBaseline {
     }
   }
 
-  private void choose(RunView view, String series, ModelCard common, LocalDataSource data)
+  private void choose(RunView view, String series, ModelCard card, Optional<long[]> sum)
       throws IOException {
     RunDefinition run = view.run();
+    Dataset train = data.usable().orElseThrow(CancellationException::new); // a later look takes it
+    ModelCard common = knowing(card, run, sum, train);
     Optional<Diagnostic> doubt =
-        run.continuesFrom().isEmpty()
-            ? LabelCheck.doubt(log, view, run, data.newest())
-            : Optional.empty();
+        run.continuesFrom().isEmpty() ? LabelCheck.doubt(log, view, run, train) : Optional.empty();
     doubt.ifPresent(say);
     boolean isWarned = doubt.filter(line -> line.code().equals(LabelCheck.SWAPPED)).isPresent();
     Consumer<Diagnostic> once =
@@ -188,42 +218,38 @@ public final class LocalBaseline {
           }
         };
 
-    float[] initial = Personalisation.initial(log, run);
-    Dataset train = data.newest();
-    Optional<Dataset> test = data.test(run, say);
-    new ModelChoice(new ModelStore(home), series, train, test.orElse(train), test.isPresent(), once)
-        .offer(common, () -> adapt(run, common, initial, train, test));
+    Optional<float[]> initial =
+        common.isBlendable() ? Optional.empty() : Optional.of(Personalisation.initial(log, run));
+    Optional<Dataset> test = data.test(run.dataSpec(), run.architecture().stack().input(), say);
+    ModelStore store = new ModelStore(home);
+    String name =
+        new ModelChoice(store, series, train, test.orElse(train), test.isPresent(), once)
+            .offer(common);
+    if (initial.isPresent() && common.json().has("own")) { // a blend makes its own comparison
+      compare(run, common, initial.get(), train, test);
+      common.writeBeside(store.file(name));
+    }
+    personal.renew();
   }
 
-  /**
-   * Returns the adapted model if it is to be kept, and adds the comparison to the card. A failure
-   * leaves the partner with the common model.
-   */
-  private Optional<TrainedModel> adapt(
+  /** Tells what the partner would reach alone, and adds that to the card. */
+  private void compare(
       RunDefinition run, ModelCard common, float[] initial, Dataset train, Optional<Dataset> test) {
-    Personalisation found;
     try {
-      found = Personalisation.of(run, common.model(), initial, train, test, this::awaitIdle);
+      Personalisation.of(run, common.model(), initial, train, test, this::awaitIdle)
+          .tell(common, say);
     } catch (CancellationException e) {
       throw e;
     } catch (RuntimeException | OutOfMemoryError e) {
       say.accept(
           Diagnostic.info(
-              "Skipped personalisation of %s: %s",
-              run.id(), e instanceof IllegalArgumentException ? e.getMessage() : e.toString()));
-      return Optional.empty();
+              "%s is not compared with training alone: %s", run.id(), UserError.sentence(e)));
     }
-    List<String> report = found.report();
-    say.accept(Diagnostic.info("%s, %s", run.id(), report.getFirst()));
-    report.stream().skip(1).forEach(line -> say.accept(Diagnostic.info("%s", line)));
-    ObjectNode json = found.writeScores(common.json().putObject("joining"));
-    report.forEach(json.putArray("report")::add);
-    return Optional.of(found.model()).filter(_ -> found.keepsAdapted());
   }
 
   private void awaitIdle() {
-    if (Thread.currentThread().isInterrupted()) {
-      throw new CancellationException("The partner is closed.");
+    if (Thread.currentThread().isInterrupted() || home.hasWithdrawn()) {
+      throw new CancellationException();
     }
     while (!device.isIdle()) {
       LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());

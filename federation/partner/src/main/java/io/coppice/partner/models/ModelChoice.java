@@ -1,7 +1,5 @@
 package io.coppice.partner.models;
 
-import static io.coppice.common.Preconditions.unless;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
@@ -21,12 +19,12 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Decides on a partner's data whether a run's model replaces the best one of its series.
+ * Decides on a partner's data whether a run's model replaces the common model of its series.
+ * Personal models are never compared, because they know earlier rows by heart.
  *
  * @param train the partner's training data, as they were read
  * @param own its test data, or else its training data
@@ -51,14 +49,9 @@ record ModelChoice(
 
   private static final int RECENT_MODELS = 12;
 
-  /**
-   * Stores the common model at once, and the adapted one when it is ready.
-   *
-   * @param adaptation gives the adapted model if that is better, and may add its comparison to the
-   *     common card as {@code joining}; it is not asked with doubtful labels
-   */
-  void offer(ModelCard common, Supplier<Optional<TrainedModel>> adaptation) throws IOException {
-    Optional<String> best = store.bestOf(series).filter(this::isReadable);
+  /** Stores the model, makes it the base of its series if it passes, and returns its name. */
+  String offer(ModelCard common) throws IOException {
+    Optional<String> best = store.baseOf(series).filter(this::isReadable);
     Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
     // The older model judges the labels: a hostile partner may have turned the new one around.
     Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
@@ -66,13 +59,10 @@ record ModelChoice(
         why ->
             say.accept(
                 Diagnostic.info(
-                    "Skipped testing and personalising "
-                        + common.model().run()
-                        + " on your data, because "
-                        + why)));
+                    "Skipped testing " + common.model().run() + " on your data, because " + why)));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
-      test(common);
+      test(common, own, isUnseen);
     }
     Optional<String> objection = old.flatMap(card -> objection(card, common, canCompare));
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
@@ -86,118 +76,49 @@ record ModelChoice(
     // The operator sets the budget, so it excuses a loss, but none of the objections above.
     DeviceBudget budget = common.budget();
     boolean isOutgrown =
-        objection.isEmpty() && best.isPresent() && store.bestBeyond(series, budget).isPresent();
-    // A blend can hide a bad common model, which the owner would still share or export.
-    if (objection.isEmpty() && canCompare && isUnseen) {
-      objection = best.filter(store::isAdapted).flatMap(name -> loss(common, name, false));
+        objection.isEmpty()
+            && best.isPresent()
+            && ModelStore.exceeds(store.common(best.get()), budget);
+    if (objection.isEmpty() && canCompare) {
+      objection = best.flatMap(rival -> loss(common, rival));
     }
-    Optional<String> loss =
-        objection.isEmpty() && canCompare
-            ? best.flatMap(name -> loss(common, name, isUnseen))
-            : Optional.empty();
     String name = store.add(series, common);
-    Supplier<Optional<TrainedModel>> adapted = canCompare ? adaptation : Optional::empty;
     if (isOutgrown) {
       // A model that the device cannot hold is no rival, however well it scores.
-      Optional<String> price = objection.or(() -> loss).map(why -> ", although it " + why);
+      Optional<String> price = objection.map(why -> ", although it " + why);
       say.accept(
           Diagnostic.warningOrInfo(
               price.isPresent(),
               "smaller-budget",
               "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
                   .formatted(best.orElseThrow(), budget.options(), name, price.orElse(""))));
-      settleBoth(name, common, adapted, Optional.empty(), Optional.empty(), Optional.empty());
-    } else {
-      settleBoth(name, common, adapted, best.filter(_ -> canCompare), objection, loss);
     }
-  }
-
-  /**
-   * Decides on the stored common model, and then on the adapted one.
-   *
-   * @param best the model to compare the adapted one with
-   * @param objection what rules both out
-   * @param loss how the common model loses to the best one, if it does
-   */
-  private void settleBoth(
-      String name,
-      ModelCard common,
-      Supplier<Optional<TrainedModel>> adaptation,
-      Optional<String> best,
-      Optional<String> objection,
-      Optional<String> loss)
-      throws IOException {
-    // Training data cannot show whether it beats an adapted model, so that one serves meanwhile.
-    boolean waits = objection.isEmpty() && !isUnseen && best.filter(store::isAdapted).isPresent();
-    if (waits) {
-      say.accept(
-          Diagnostic.info(
-              "%s is the new common model. Your adapted model stays current until personalisation has finished.",
-              store.file(name)));
-    } else {
-      settle(name, "common", objection.or(() -> loss));
-    }
-
+    say.accept(
+        Diagnostic.info(
+            objection.isPresent() && !isOutgrown
+                ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
+                    .formatted(best.orElseThrow(), name, objection.get())
+                : promote(name, isOutgrown)));
+    store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
     common.rareClasses().forEach(say);
-    Optional<String> settled = store.bestOf(series);
-    ModelCard adapted = adaptation.get().map(common::adapted).orElse(null);
-    if (adapted == null && common.json().has("joining")) {
-      common.writeBeside(store.file(name));
-      store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
-    }
-    objection =
-        objection.or(
-            () ->
-                unless(
-                    store.bestOf(series).equals(settled), "was not ready when you chose a model"));
-    Optional<String> stored = Optional.ofNullable(adapted).flatMap(card -> add(name, card, common));
-    if (stored.isPresent()) {
-      settle(
-          stored.get(),
-          adapted.model().blend().isPresent() ? "blended" : "adapted",
-          objection.or(
-              () -> isUnseen ? best.flatMap(earlier -> loss(adapted, earlier, true)) : loss));
-    } else if (waits) {
-      settle(name, "common", objection.or(() -> loss));
-    }
+    return name;
   }
 
-  /** Tests and stores an adapted model, and returns its name. After a failure, there is none. */
-  private Optional<String> add(String name, ModelCard adapted, ModelCard common) {
-    try {
-      if (adapted.model().blend().isPresent() && !isUnseen) {
-        adapted.json().remove("own"); // its trees know the training rows by heart
-      } else {
-        test(adapted);
-      }
-      return Optional.of(store.addAdapted(name, adapted, common));
-    } catch (IOException | IllegalArgumentException | OutOfMemoryError e) {
-      say.accept(Diagnostic.info("The personalised model of %s cannot be stored: %s", name, e));
-      return Optional.empty();
-    }
-  }
-
-  private void test(ModelCard card) {
+  /** Adds the scores on the partner's data to a card. */
+  static void test(ModelCard card, Dataset own, boolean isUnseen) {
     card.testOn(own, isUnseen);
     card.json().withObjectProperty("own").put("training", !isUnseen);
   }
 
-  private void settle(String name, String kind, Optional<String> objection) {
-    Optional<String> best = store.bestOf(series);
-    say.accept(
-        Diagnostic.info(
-            objection.isPresent() && best.isPresent()
-                ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
-                    .formatted(best.get(), name, objection.get())
-                : promote(name, kind)));
-    store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
-  }
-
-  /** Only tells of a failure: each retry would fetch, adapt and store the model once more. */
-  private String promote(String name, String kind) {
+  /** Only tells of a failure: each retry would fetch and store the model once more. */
+  private String promote(String name, boolean isUrgent) {
     try {
-      return "%s is now the %s model of %s."
-          .formatted(store.promote(name), kind, name.replace(ModelStore.ADAPTED, ""));
+      store.setBase(name);
+      if (!isUrgent && store.personalOf(series).isPresent()) {
+        return "%s is the new common model. Your personal model answers until it is made again."
+            .formatted(store.file(name));
+      }
+      return "%s is now the common model of %s.".formatted(store.promote(name), name);
     } catch (UserError | IOException e) {
       return "%s is stored, but is not your current model: %s"
           .formatted(store.file(name), UserError.sentence(e));
@@ -206,7 +127,7 @@ record ModelChoice(
 
   private boolean isReadable(String name) {
     try {
-      Stream.of(store.file(name), store.common(name)).distinct().forEach(OnnxFile::read);
+      OnnxFile.read(store.common(name));
       return true;
     } catch (DataFormatException e) {
       say.accept(
@@ -263,7 +184,7 @@ record ModelChoice(
         || offered.model().loss() != old.model().loss()) {
       return Optional.of("has another preprocessing or loss function");
     }
-    if (!keepsClassWeights(old.model(), offered.model())) {
+    if (!keepsClassWeights(old, offered)) {
       return Optional.of("has other class weights, which shift its probabilities");
     }
     return canCompare || offered.isTested() || !old.isTested()
@@ -272,15 +193,17 @@ record ModelChoice(
   }
 
   /** A new class changes all offsets, so then the shares are compared. It gets the smallest. */
-  private static boolean keepsClassWeights(TrainedModel old, TrainedModel offered) {
-    List<Double> shares = new ArrayList<>(old.data().shares());
+  private static boolean keepsClassWeights(ModelCard before, ModelCard after) {
+    TrainedModel old = before.model();
+    TrainedModel offered = after.model();
+    List<Double> shares = new ArrayList<>(before.weightedFor());
     int added = offered.data().outputs() - old.data().outputs();
     boolean mayDiffer = !offered.offsets().isEmpty() && added > 0;
     if (!mayDiffer || shares.isEmpty() || old.offsets().isEmpty()) {
       return offered.offsets().equals(old.offsets());
     }
     shares.addAll(Collections.nCopies(added, Collections.min(shares)));
-    return offered.data().shares().equals(shares);
+    return after.weightedFor().equals(shares);
   }
 
   /** A run compares itself only with its start, which may be older than the best model. */
@@ -302,7 +225,7 @@ record ModelChoice(
 
   /**
    * Objects to a model whose totals or probabilities are clearly further from the truth than those
-   * of an earlier one. If there is no such model, a clear bias on a table only gets a warning.
+   * of an earlier one. A clear bias on a table gets a warning in any case.
    */
   private Optional<String> judgeBias(ModelCard card, Optional<String> best) {
     TrainedModel offered = card.model();
@@ -313,6 +236,7 @@ record ModelChoice(
     if (biases.isEmpty()) {
       return Optional.empty();
     }
+    warnOfBias(card, biases);
     for (String name : best.map(this::rivals).orElse(List.of())) {
       Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), samples);
       Optional<Predictions.Bias> beyond = answers.biasBeyond(earlier);
@@ -325,8 +249,19 @@ record ModelChoice(
         break; // the owner has accepted this much
       }
     }
+    return Optional.empty();
+  }
+
+  /**
+   * Skewed amounts hardly ever exceed the tolerance clearly, so it is enough that a total is off.
+   */
+  private void warnOfBias(ModelCard card, List<Predictions.Bias> biases) {
+    TrainedModel offered = card.model();
+    boolean isTotal = offered.data().target().isPresent();
     Optional<Predictions.Bias> clear =
-        biases.stream().filter(Predictions.Bias::isClear).findFirst();
+        biases.stream()
+            .filter(isTotal ? Predictions.Bias::isSignificant : Predictions.Bias::isClear)
+            .findFirst();
     if (clear.isPresent() && !offered.data().columns().isEmpty()) {
       card.warn(
           Diagnostic.warning(
@@ -339,7 +274,6 @@ record ModelChoice(
               offered.run(),
               text(offered, clear.get())));
     }
-    return Optional.empty();
   }
 
   private static String text(TrainedModel model, Predictions.Bias bias) {
@@ -352,16 +286,11 @@ record ModelChoice(
             Notation.plain(bias.actual(), 3));
   }
 
-  /**
-   * @param againstKept whether the rivals are the models that were kept, or their common ones. An
-   *     adapted model knows the training data by heart, so only test data can judge it
-   */
-  private Optional<String> loss(ModelCard offered, String best, boolean againstKept) {
+  private Optional<String> loss(ModelCard offered, String best) {
     Predictions answers = new Predictions(offered.model(), own);
     double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
     for (String name : rivals(best)) {
-      Predictions earlier =
-          new Predictions(OnnxFile.read(againstKept ? store.file(name) : store.common(name)), own);
+      Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), own);
       if (name.equals(best) && answers.worseThan(earlier, 0, 0) <= 0) {
         break;
       }

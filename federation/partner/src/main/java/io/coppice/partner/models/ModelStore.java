@@ -11,6 +11,7 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.relay.Invitation;
 import io.coppice.schemas.LogKeys;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -25,17 +26,22 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
  * The models of a partner. Each has a directory that never changes, so one link replaces a model
  * together with its card: {@code current -> series/FIRST-RUN -> models/RUN}.
+ *
+ * <p>A series has one common model as its base, and at most one personal model. That is made again
+ * and again, so {@code models/RUN.adapted} is itself a link, into {@code personal}.
  */
 public record ModelStore(PartnerHome home) {
 
   private static final String MODEL = "model.onnx";
   private static final String COMMON = "common.onnx";
   static final String ADAPTED = ".adapted";
+  private static final String PERSONAL = "personal";
   private static final String SHARED = "share-path";
 
   private static final Set<PosixFilePermission> READABLE =
@@ -111,6 +117,46 @@ public record ModelStore(PartnerHome home) {
     return Files.exists(home.file("current"));
   }
 
+  /** The names of all series. */
+  List<String> series() {
+    return entries("series")
+        .map(link -> link.getFileName().toString())
+        .filter(name -> !name.endsWith(".part"))
+        .toList();
+  }
+
+  private Stream<Path> entries(String directory) {
+    return Stream.ofNullable(home.file(directory).toFile().listFiles())
+        .flatMap(Stream::of)
+        .map(File::toPath)
+        .sorted();
+  }
+
+  /** The common model that a series has chosen. Its personal model is made from it. */
+  Optional<String> baseOf(String series) {
+    Optional<String> answering = bestOf(series).map(ModelStore::commonName);
+    return home.lines("bases/" + series).stream()
+        .filter(name -> Files.exists(common(name)))
+        .findFirst()
+        .or(() -> answering);
+  }
+
+  void setBase(String name) {
+    home.subdirectory("bases");
+    home.write(
+        "bases/" + origin(name).getFirst(), "The common model of a series.", Stream.of(name));
+  }
+
+  /** The personal model that answers for a series. It may still be that of an earlier base. */
+  Optional<String> personalOf(String series) {
+    return bestOf(series).filter(name -> name.endsWith(ADAPTED));
+  }
+
+  private static String commonName(String name) {
+    return name.replace(ADAPTED, "");
+  }
+
+  /** The model that answers for a series. */
   Optional<String> bestOf(String series) {
     return target(home.directory().resolve(seriesLink(series)));
   }
@@ -123,11 +169,7 @@ public record ModelStore(PartnerHome home) {
 
   /** The best model of each series. */
   List<String> best() {
-    return Stream.ofNullable(home.file("series").toFile().listFiles())
-        .flatMap(Stream::of)
-        .sorted()
-        .flatMap(link -> target(link.toPath()).stream())
-        .toList();
+    return entries("series").flatMap(link -> target(link).stream()).toList();
   }
 
   private static Optional<String> target(Path link) {
@@ -165,38 +207,47 @@ public record ModelStore(PartnerHome home) {
         .isPresent();
   }
 
-  /** A model as it was before any adaptation. */
+  /** The file of a common model. If the owner has deleted it, its personal model has a copy. */
   Path common(String name) {
-    Path common = file(name).resolveSibling(COMMON);
-    return Files.exists(common) ? common : file(name);
+    Path own = file(commonName(name));
+    return Files.exists(own) ? own : file(commonName(name) + ADAPTED).resolveSibling(COMMON);
+  }
+
+  /**
+   * Brings back a base that the owner has deleted, before its copy goes with the personal model.
+   */
+  private void restore(String base) throws IOException {
+    if (Files.notExists(file(base))) {
+      write("models/" + base, ModelCard.readWithKnown(common(base)), origin(base).stream());
+    }
   }
 
   /** The best model of a series, if its file can be read and does not fit a budget. */
   Optional<String> bestBeyond(String series, DeviceBudget budget) {
+    return bestOf(series).filter(name -> exceeds(file(name), budget));
+  }
+
+  /** False also if the file cannot be read. */
+  static boolean exceeds(Path file, DeviceBudget budget) {
     try {
-      Optional<String> best = budget.isSet() ? bestOf(series) : Optional.empty();
-      return best.isPresent() && !budget.holds(Footprint.of(file(best.get())))
-          ? best
-          : Optional.empty();
+      return budget.isSet() && !budget.holds(Footprint.of(file));
     } catch (IOException | DataFormatException _) {
-      return Optional.empty();
+      return false;
     }
   }
 
-  boolean isAdapted(String name) {
-    return !common(name).equals(file(name));
-  }
-
   private List<String> origin(String name) {
-    return home.lines("models/" + name + "/" + ORIGIN);
+    List<String> own = home.lines("models/" + name + "/" + ORIGIN);
+    return own.isEmpty() ? home.lines("models/" + name + ADAPTED + "/" + ORIGIN) : own;
   }
 
   /** The models that came before this one, newest first, unless the owner has deleted them. */
   public Stream<String> before(String name) {
     return Stream.iterate(
             name,
-            one -> one != null && Files.exists(file(one)),
-            one -> origin(one).stream().skip(1).findFirst().orElse(null))
+            one -> one != null && Files.exists(common(one)),
+            one ->
+                origin(one).stream().skip(1).findFirst().map(ModelStore::commonName).orElse(null))
         .takeWhile(new HashSet<String>()::add) // a deleted model's name may return
         .skip(1);
   }
@@ -214,17 +265,84 @@ public record ModelStore(PartnerHome home) {
       }
       name = common.model().run() + "." + i;
     }
-    write(name, common, Stream.concat(Stream.of(series), bestOf(series).stream()));
+    write("models/" + name, common, Stream.concat(Stream.of(series), baseOf(series).stream()));
     return name;
   }
 
-  /** Stores an adapted model beside the common one with this name, and returns its own name. */
-  String addAdapted(String name, ModelCard adapted, ModelCard common) throws IOException {
-    if (origin(name + ADAPTED).isEmpty()) {
-      common.write(home.subdirectory("models/" + name + ADAPTED).resolve(COMMON));
-      write(name + ADAPTED, adapted, origin(name).stream());
+  /**
+   * Stores the personal model of a base in place of its previous one, and returns its name.
+   *
+   * @param rows those that it was made from
+   */
+  String addPersonal(String base, ModelCard personal, ModelCard common, RowHashes rows)
+      throws IOException {
+    restore(base);
+    String name = base + ADAPTED;
+    String directory = PERSONAL + "/" + UUID.randomUUID() + "/" + name;
+    Path copy = home.subdirectory(directory).resolve(COMMON);
+    WholeFile.write(copy, part -> Files.copy(file(base), part));
+    common.writeBeside(copy);
+    rows.write(home.file(directory));
+    write(directory, personal, origin(base).stream());
+    Path link = file(name).getParent();
+    if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) { // a backup has copied it
+      promote(base);
+      WholeFile.deleteAll(link);
     }
-    return name + ADAPTED;
+    link(link, Path.of("..", directory));
+    return name;
+  }
+
+  /** The files of all personal models, including the shared copy. */
+  public List<Path> personalFiles() {
+    boolean isShared =
+        sharesAdapted()
+            && target(home.file("current")).filter(name -> name.endsWith(ADAPTED)).isPresent();
+    return Stream.concat(
+            personalLinks(), home.lines(SHARED).stream().limit(isShared ? 1 : 0).map(Path::of))
+        .map(directory -> directory.resolve(MODEL))
+        .toList();
+  }
+
+  private Stream<Path> personalLinks() {
+    return entries("models").filter(path -> path.toString().endsWith(ADAPTED));
+  }
+
+  /**
+   * Lets the common models answer, and deletes all personal ones.
+   *
+   * @throws UserError if the shared copy cannot be replaced
+   */
+  public void deletePersonal() throws IOException {
+    for (String series : series()) {
+      if (personalOf(series).isPresent()) {
+        promote(baseOf(series).orElseThrow());
+      }
+    }
+    deleteReplaced();
+  }
+
+  /**
+   * Deletes the personal models that no longer answer, also where they are shared.
+   *
+   * @throws UserError if the shared copy cannot be replaced
+   */
+  void deleteReplaced() throws IOException {
+    List<String> answering = best();
+    Set<Path> kept = new HashSet<>();
+    for (Path link : personalLinks().toList()) {
+      if (answering.contains(link.getFileName().toString())) {
+        kept.add(link.toRealPath().getParent());
+      } else {
+        WholeFile.deleteAll(link);
+      }
+    }
+    for (Path version : entries(PERSONAL).toList()) {
+      if (!kept.contains(version.toRealPath())) {
+        WholeFile.deleteAll(version);
+      }
+    }
+    Failures.throwIf(updateSharedCopy(), why -> UserError.failed("%s", why));
   }
 
   /** The file of a run's adapted model if there is one, or else that of its common model. */
@@ -232,10 +350,9 @@ public record ModelStore(PartnerHome home) {
     return file(origin(run + ADAPTED).isEmpty() ? run : run + ADAPTED);
   }
 
-  private void write(String name, ModelCard card, Stream<String> origin) throws IOException {
-    home.subdirectory("models/" + name);
-    card.write(file(name));
-    home.write("models/" + name + "/" + ORIGIN, "The series, and the model before.", origin);
+  private void write(String directory, ModelCard card, Stream<String> origin) throws IOException {
+    card.write(home.subdirectory(directory).resolve(MODEL));
+    home.write(directory + "/" + ORIGIN, "The series, and the model before.", origin);
   }
 
   /**
@@ -243,6 +360,7 @@ public record ModelStore(PartnerHome home) {
    * becomes the current one.
    */
   Path promote(String name) throws IOException {
+    restore(commonName(name));
     Path series = seriesLink(origin(name).getFirst());
     link(home.subdirectory("series").resolve(series.getFileName()), Path.of("..", "models", name));
     if (!Files.exists(home.file("current"))) {
@@ -252,8 +370,9 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Makes a model the current one. The owner thereby accepts its origin, so runs that continue it
-   * may replace it.
+   * Makes a model the current one, and its common model the base of its series. Choosing the same
+   * base again accepts rows that looked wrong. The owner thereby accepts its origin, so runs that
+   * continue it may replace it.
    *
    * @throws UserError if there is no such model
    */
@@ -264,6 +383,10 @@ public record ModelStore(PartnerHome home) {
     }
     String series = origin(name).getFirst();
     Optional<String> definition = UserError.reading(() -> ModelCard.read(file(name))).definition();
+    if (baseOf(series).equals(Optional.of(name))) {
+      WholeFile.delete(home.file(PersonalModels.recordOf(series)));
+    }
+    setBase(commonName(name));
     promote(name);
     link(home.file("current"), seriesLink(series));
     definition
@@ -284,6 +407,10 @@ public record ModelStore(PartnerHome home) {
   public void shareIn(Optional<Path> directory, boolean withAdapted) {
     directory.ifPresent(path -> UserError.checkWritable("--share", path.resolve(MODEL)));
     home.subdirectory(""); // the first start has not created it yet
+    if (sharesAdapted() && Files.exists(Path.of(home.lines(SHARED).getFirst(), MODEL))) {
+      // No later erasure would reach a personal model that stayed in the previous directory.
+      Failures.throwIf(updateSharedCopy(false), why -> UserError.failed("%s", why));
+    }
     home.write(
         SHARED,
         "Where the current model is copied to.",
@@ -304,16 +431,20 @@ public record ModelStore(PartnerHome home) {
 
   /** Returns what went wrong, in one sentence. */
   Optional<String> updateSharedCopy() {
+    return updateSharedCopy(sharesAdapted());
+  }
+
+  private Optional<String> updateSharedCopy(boolean withAdapted) {
     Optional<Path> directory = home.lines(SHARED).stream().findFirst().map(Path::of);
     Optional<Path> model =
-        target(home.file("current")).map(sharesAdapted() ? this::file : this::common);
+        target(home.file("current")).map(withAdapted ? this::file : this::common);
     if (directory.isEmpty() || model.isEmpty()) {
       return Optional.empty();
     }
     try {
       Path copy = directory.get().resolve(MODEL);
       ModelCard card = ModelCard.read(model.get()).with(Optional.empty());
-      if (!sharesAdapted()) {
+      if (!withAdapted) {
         card.json().remove(List.of("own", "joining"));
       }
       WholeFile.write(

@@ -1,10 +1,10 @@
 package io.coppice.partner.models;
 
 import static io.coppice.common.Preconditions.format;
-import static java.util.stream.Collectors.toSet;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
@@ -14,6 +14,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.source.Datasets;
 import io.coppice.engine.model.Mask;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.blend.Blender;
 import io.coppice.learning.blend.Neighbours;
 import io.coppice.learning.export.CompactModel;
@@ -27,6 +28,7 @@ import io.coppice.learning.training.Scores;
 import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -38,8 +40,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
-import java.util.function.BiPredicate;
+import java.util.function.Consumer;
 import java.util.function.DoubleFunction;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
@@ -49,8 +50,9 @@ import java.util.stream.IntStream;
 
 /**
  * The best model for one partner: the common one, or one that is adapted to the partner's data. On
- * tables, that is a blend with the partner's own models. On other data, it is the common model
- * after fine-tuning. Nothing of it reaches the log. Scores are NaN where the samples define none.
+ * tables, that is a blend with the partner's own models. On photos, it is the common model with the
+ * partner's class shares. Nothing of it reaches the log. Scores are NaN where the samples define
+ * none.
  *
  * @param metric the name of the scores
  * @param tested number of samples that the scores are from
@@ -92,9 +94,7 @@ public record Personalisation(
 
   /** Why no model was adapted. */
   public enum Skipped {
-    NO_NEW_CASES(
-        "Personalisation was skipped, because random samples cannot show whether it helps with new"
-            + " cases. To try it, provide test data of other people or of a later time."),
+    OTHER_NETWORK("Only the default models for tables and photos are personalised."),
     FEW_ROWS(
         "The common model was not blended with your own models, because that needs "
             + MIN_BLENDED_ROWS
@@ -111,12 +111,6 @@ public record Personalisation(
       this.text = text;
     }
   }
-
-  /** Fewer other people cannot show what happens with the next one. */
-  private static final int MIN_PEOPLE = 10;
-
-  /** A share of the run's learning rate. Larger steps forget what the others have taught. */
-  private static final double GENTLE = 0.2;
 
   private static final String TOO_FEW = "too few samples to tell";
 
@@ -156,11 +150,11 @@ public record Personalisation(
       Runnable pause) {
     return Blender.canBlend(common)
         ? blend(DeviceBudget.of(run.definition()), common, own, test, pause)
-        : fineTune(run, common, initial, own, test, pause);
+        : withoutBlend(run, common, initial, own, test, pause);
   }
 
   /** The blend is kept, unless test data clearly favour the common model. */
-  private static Personalisation blend(
+  static Personalisation blend(
       DeviceBudget budget,
       TrainedModel common,
       Dataset own,
@@ -190,10 +184,8 @@ public record Personalisation(
     }
     Own blended =
         new Own(common.blended(found.onAll().together()), common.blended(scored.together()));
-    BiPredicate<Optional<Interval>, Double> wins =
-        (gain, _) ->
-            scored.together().weights().common() < 1
-                && (test.isEmpty() || gain.filter(range -> range.high() < 0).isEmpty());
+    Predicate<Optional<Interval>> wins =
+        gain -> scored.together().weights().common() < 1 && (test.isEmpty() || isNoLoss(gain));
     return compare(common, alone, blended, wins, tested, scored.unlimited());
   }
 
@@ -218,11 +210,8 @@ public record Personalisation(
     return parts;
   }
 
-  /**
-   * The common model stays unless the fine-tuned one clearly wins on samples that stand for new
-   * cases: test data, later samples, or other people.
-   */
-  private static Personalisation fineTune(
+  /** Compares a network that cannot be blended with the same one that the partner trains alone. */
+  private static Personalisation withoutBlend(
       RunDefinition run,
       TrainedModel common,
       float[] initial,
@@ -237,12 +226,11 @@ public record Personalisation(
         parameters -> common.with(common.architecture(), Mask.full(common.layout()), parameters);
     Dataset train = test.isPresent() ? all : parts.train();
     if (run.algorithm().solvesHead()) {
-      // Gradient steps would ruin a solved head. The shares of the classes need no evidence.
+      // The shares of the classes need no evidence.
       LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
       Optional<float[]> shifted = head.withSharesOf(train, common.parameters());
       Own adapted = new Own(common.adapted(shifted.orElse(common.parameters())));
-      BiPredicate<Optional<Interval>, Double> wins =
-          (gain, _) -> shifted.isPresent() && gain.filter(found -> found.high() < 0).isEmpty();
+      Predicate<Optional<Interval>> wins = gain -> shifted.isPresent() && isNoLoss(gain);
       return compare(
           common,
           new Own(dense.apply(head.solve(train, initial))),
@@ -255,65 +243,33 @@ public record Personalisation(
     Trial baseline = solo.search(parts.train(), parts.test(), run.soloLearningRate());
     Own alone =
         new Own(dense.apply(test.isPresent() ? solo.finish(baseline, all) : baseline.model()));
-    // A demo may have drawn its test data from the same table.
-    boolean isSeparate = test.filter(other -> other.grouping() != own.grouping()).isPresent();
-    boolean areSamePeople = named(tested, train, true) > 0.5;
-    if ((!isSeparate || areSamePeople) && !areNewCases(tested, train)) {
-      return keep(common, alone, Skipped.NO_NEW_CASES, judge);
-    }
-    float[] together = common.parameters();
-    SoloTrainer adapting =
-        new SoloTrainer(run.architecture(), run.loss(), common.mask(), together, together, pause);
-    Trial trial = adapting.search(parts.train(), parts.test(), run.soloLearningRate() * GENTLE);
-    double commonLoss = adapting.loss(together, parts.test());
-    // The common model knows the held-out samples, so forgetting them makes long trials look bad.
-    // If it loses to the partner alone even so, the partner's own search tells the length.
-    if (baseline.loss() < commonLoss && baseline.plan().steps() > trial.plan().steps()) {
-      SoloTrainer.Plan longer = new SoloTrainer.Plan(baseline.plan().steps(), trial.plan().rate());
-      Trial thorough = adapting.trial(longer, parts.train(), parts.test());
-      trial = thorough.loss() < commonLoss ? thorough : trial;
-    }
-    float[] onAll = adapting.finish(trial, all);
-    Scores known = scores(common, parts.test());
-    double onKnown = known.of(known.outputs(trial.model(), common.mask()));
-    double chance = 1 / Math.sqrt(parts.test().size()); // two standard errors of a score
-    boolean areTooFew = areOthers(tested, train) && tested.subjects() < MIN_PEOPLE;
-    BiPredicate<Optional<Interval>, Double> wins =
-        (gain, score) ->
-            !areTooFew
-                && gain.filter(found -> isClear(found, Math.abs(onKnown - score), chance))
-                    .isPresent();
-    Own adapted =
-        new Own(common.adapted(onAll), common.adapted(test.isPresent() ? onAll : trial.model()));
-    return compare(common, alone, adapted, wins, judge, Optional.empty());
-  }
-
-  private static boolean areNewCases(Dataset tested, Dataset train) {
-    return tested.grouping().timeline().isPresent() || areOthers(tested, train);
-  }
-
-  /** Whether nearly all samples are of named people who are not in the training data. */
-  private static boolean areOthers(Dataset tested, Dataset train) {
-    return named(tested, train, false) >= 0.9;
-  }
-
-  /** The share of the tested samples whose named people are in the training data, or are not. */
-  private static double named(Dataset tested, Dataset train, boolean areKnown) {
-    Set<Long> known = IntStream.range(0, train.size()).mapToObj(train::subject).collect(toSet());
-    return IntStream.range(0, tested.size())
-            .filter(i -> tested.isNamed(i) && known.contains(tested.subject(i)) == areKnown)
-            .count()
-        / (double) tested.size();
+    return keep(common, alone, Skipped.OTHER_NETWORK, judge);
   }
 
   /**
-   * The test data may be of a single person, who suits the adapted model by luck. So the gain must
-   * exceed the differences between people.
+   * A model with a solved head, adjusted to the partner's class shares.
    *
-   * @param spread by how much its scores on held-out training rows and on the test data differ
+   * @return empty if they are the common ones, or test data clearly favour the common model
    */
-  private static boolean isClear(Interval gain, double spread, double chance) {
-    return gain.low() > (spread > chance ? spread : 0); // it may be NaN
+  static Optional<TrainedModel> withOwnShares(
+      TrainedModel common, Dataset own, Optional<Dataset> test) {
+    LayerStack stack = common.architecture().stack();
+    Dataset all = own.preprocess(common.data(), stack.input());
+    Dataset tested =
+        test.map(data -> data.preprocess(common.data(), stack.input()))
+            .orElseGet(() -> holdOut(all).test());
+    return new LinearDiscriminant(stack)
+        .withSharesOf(all, common.parameters())
+        .map(common::adapted)
+        .filter(
+            adapted ->
+                isNoLoss(
+                    scores(common, tested)
+                        .gain(outputs(adapted, tested), outputs(common, tested), _ -> true)));
+  }
+
+  private static boolean isNoLoss(Optional<Interval> gain) {
+    return gain.filter(range -> range.high() < 0).isEmpty();
   }
 
   private static Scores scores(TrainedModel common, Dataset samples) {
@@ -349,14 +305,13 @@ public record Personalisation(
   }
 
   /**
-   * @param wins whether a gain over the common model, and a score, are reason to keep the adapted
-   *     one
+   * @param wins whether a gain over the common model is reason to keep the adapted one
    */
   private static Personalisation compare(
       TrainedModel common,
       Own alone,
       Own adapted,
-      BiPredicate<Optional<Interval>, Double> wins,
+      Predicate<Optional<Interval>> wins,
       Tested tested,
       Optional<Blend> unlimited) {
     Scores scores = scores(common, tested.samples);
@@ -368,14 +323,14 @@ public record Personalisation(
     int width = common.architecture().classes();
     for (IntPredicate half : List.of(second, second.negate())) {
       IntPredicate other = half.negate();
-      if (wins.test(scores.gain(ofAdapted, ofCommon, other), scores.of(ofAdapted, other))) {
+      if (wins.test(scores.gain(ofAdapted, ofCommon, other))) {
         IntStream.range(0, ofKept.length)
             .filter(i -> half.test(i / width))
             .forEach(i -> ofKept[i] = ofAdapted[i]);
       }
     }
     Optional<Interval> gain = scores.gain(ofAdapted, ofCommon, _ -> true);
-    boolean adapts = wins.test(gain, scores.of(ofAdapted));
+    boolean adapts = wins.test(gain);
     return new Personalisation(
         scores.metric(),
         tested.samples.size(),
@@ -422,7 +377,7 @@ public record Personalisation(
 
   /** Whether the samples are enough for a comparison, and it shows no gain over training alone. */
   public boolean addsNothing() {
-    return gain.filter(found -> found.low() <= 0).isPresent();
+    return gain.filter(found -> found.low() <= 0 && isTelling(found)).isPresent();
   }
 
   /** Puts the scores into a JSON object, and returns it. Those that are NaN become null. */
@@ -438,6 +393,14 @@ public record Personalisation(
     gain.ifPresent(
         found -> json.putObject("gain").put("low", found.low()).put("high", found.high()));
     return json;
+  }
+
+  /** Tells the owner the {@link #report}, and adds it to the common model's card. */
+  void tell(ModelCard card, Consumer<Diagnostic> say) {
+    List<String> report = report();
+    say.accept(Diagnostic.info("%s, %s", model.run(), report.getFirst()));
+    report.stream().skip(1).forEach(line -> say.accept(Diagnostic.info("%s", line)));
+    report.forEach(writeScores(card.json().putObject("joining")).putArray("report")::add);
   }
 
   /** The scores and what follows from them, as sentences for the owner. */
@@ -478,14 +441,9 @@ public record Personalisation(
                     "The run's budget leaves %s room for your own models. Without it, a blend would score %s instead of %s. The score alone ignores the budget.",
                     keepsAdapted ? "little" : "too little", text(score), text(kept))));
     if (skipped.isEmpty() && unlimited.isEmpty() && !keepsAdapted) {
-      boolean isUnsure = adaptationGain.filter(found -> found.low() > 0).isPresent();
       lines.add(
-          "You keep the common model. A personalised one against it: %s.%s"
-              .formatted(
-                  text(adaptationGain),
-                  isUnsure
-                      ? " That gain may not hold for other people or machines; test data of at least ten of them could show it."
-                      : ""));
+          "You keep the common model. A personalised one against it: %s."
+              .formatted(text(adaptationGain)));
     }
     return lines;
   }
@@ -506,6 +464,10 @@ public record Personalisation(
     if (gain.low() > 0 || gain.high() < 0) {
       return gain.low() > 0 ? "better" : "worse";
     }
-    return Math.max(-gain.low(), gain.high()) <= NEGLIGIBLE ? "as good" : TOO_FEW;
+    return isTelling(gain) ? "as good" : TOO_FEW;
+  }
+
+  private static boolean isTelling(Interval gain) {
+    return gain.low() > 0 || gain.high() < 0 || Math.max(-gain.low(), gain.high()) <= NEGLIGIBLE;
   }
 }

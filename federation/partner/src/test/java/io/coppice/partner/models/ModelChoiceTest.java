@@ -1,7 +1,6 @@
 package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
@@ -26,7 +25,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.concurrent.CancellationException;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
@@ -44,7 +42,6 @@ class ModelChoiceTest {
   @TempDir private Path directory;
   private final List<String> told = new ArrayList<>();
   private IntFunction<String> labels = x -> x < 100 ? "a" : "b";
-  private Optional<TrainedModel> adapted = Optional.empty();
   private boolean hasTestData = true;
   private int rows = 200;
   private int testRows = Integer.MAX_VALUE;
@@ -85,7 +82,7 @@ class ModelChoiceTest {
 
   /** Returns the current model. The first letter of a run names its series. */
   private String offer(ModelCard card) throws IOException {
-    choice(card.model().run().substring(0, 1)).offer(card, () -> adapted);
+    choice(card.model().run().substring(0, 1)).offer(card);
     return store().current();
   }
 
@@ -150,9 +147,8 @@ class ModelChoiceTest {
   }
 
   @Test
-  void swappedLabelsNeitherJudgeNorAdapt() throws IOException {
+  void swappedLabelsDoNotJudge() throws IOException {
     labels = x -> x < 100 ? "b" : "a";
-    adapted = Optional.of(model("wrong", 0).model());
     offer(tested(model("s1", 130)));
     assertThat(offer(tested(model("s2", 100)))).isEqualTo("s2");
     assertThat(offer(model("s3", 190))).isEqualTo("s2");
@@ -160,67 +156,6 @@ class ModelChoiceTest {
         .startsWith("Warning: Are your labels swapped?")
         .contains("'classes: {a: b, b: a}'");
     assertThat(told.get(1)).contains("look swapped");
-  }
-
-  @Test
-  void theCommonModelIsCurrentWhileItIsAdaptedAndARestartStoresItOnce() throws IOException {
-    offer(model("s1", 140));
-    ModelCard common = model("s2", 120);
-    common.json().put("seal", "abc");
-    assertThatThrownBy(
-            () ->
-                choice("s")
-                    .offer(
-                        common,
-                        () -> {
-                          throw new CancellationException();
-                        }))
-        .isInstanceOf(CancellationException.class);
-    assertThat(store().current()).isEqualTo("s2");
-
-    adapted = Optional.of(model("s2", 100).model());
-
-    assertThat(offer(common)).isEqualTo("s2.adapted");
-    assertThat(store().before("s2.adapted")).containsExactly("s1");
-    assertThat(store().keptFile("s2")).isEqualTo(store().file("s2.adapted"));
-  }
-
-  @Test
-  void anOwnerWhoGoesBackDuringTheAdaptationKeepsThatChoice() throws IOException {
-    offer(model("s1", 140));
-    choice("s")
-        .offer(
-            model("s2", 120),
-            () -> {
-              assertThatCode(() -> store().use("s1")).doesNotThrowAnyException();
-              return Optional.of(model("s2", 100).model());
-            });
-    assertThat(store().current()).isEqualTo("s1");
-  }
-
-  @Test
-  void onTestDataOnlyTheAdaptedModelMayBeatAnEarlierAdaptedOne() throws IOException {
-    adapted = Optional.of(model("s1", 100).model());
-    offer(model("s1", 150));
-    assertThat(offer(model("s2", 150))).isEqualTo("s2.adapted");
-    assertThat(told).anyMatch(line -> line.startsWith("Model s1.adapted stays, because s2 is"));
-  }
-
-  @Test
-  void onTrainingDataAnAdaptedModelDoesNotStayForever() throws IOException {
-    hasTestData = false;
-    adapted = Optional.of(model("s1", 100).model());
-    offer(model("s1", 150));
-    adapted = Optional.empty();
-    choice("s")
-        .offer(
-            model("s2", 140),
-            () -> {
-              assertThat(store().current()).as("during the adaptation").isEqualTo("s1.adapted");
-              return adapted;
-            });
-    assertThat(store().current()).isEqualTo("s2");
-    assertThat(offer(tested(model("s3", 180)))).isEqualTo("s2");
   }
 
   @Test
@@ -283,7 +218,7 @@ class ModelChoiceTest {
     Files.delete(copy);
     Files.createDirectory(copy);
 
-    choice("s").offer(model("s2", 100), Optional::empty);
+    choice("s").offer(model("s2", 100));
 
     assertThat(told.getLast()).contains("is not your current model", copy + " must be a link");
     Files.delete(copy);
@@ -295,8 +230,7 @@ class ModelChoiceTest {
   void aSeriesIsNoPath() throws IOException {
     offer(model("s1", 100));
 
-    assertThatThrownBy(() -> choice("x/s").offer(model("s2", 999), Optional::empty))
-        .hasMessageContaining("x/s");
+    assertThatThrownBy(() -> choice("x/s").offer(model("s2", 999))).hasMessageContaining("x/s");
     assertThat(store().current()).isEqualTo("s1");
   }
 
@@ -442,11 +376,9 @@ class ModelChoiceTest {
     hasTestData = isUnseen;
     useCosts();
     offer(costs("s1", 96));
-    adapted = Optional.of(costs("s2", 100).model());
 
     assertThat(offer(costs("s2", 41))).isEqualTo("s1");
     assertThat(told.getLast()).contains("its mean prediction is 41, where the truth is 101");
-    adapted = Optional.empty();
     assertThat(offer(costs("s3", 98))).isEqualTo("s3");
   }
 
@@ -476,6 +408,26 @@ class ModelChoiceTest {
   }
 
   @Test
+  void aTotalThatIsOffGetsAWarningEachTime() throws IOException {
+    useCosts();
+    offer(costs("s1", 70));
+    offer(costs("s2", 72));
+
+    assertThat(told).filteredOn(line -> line.contains("is biased on your data")).hasSize(2);
+  }
+
+  @Test
+  void aRestartStoresAModelOnce() throws IOException {
+    offer(model("s1", 140));
+    ModelCard common = model("s2", 120);
+    common.json().put("seal", "abc");
+    offer(common);
+
+    assertThat(offer(common)).isEqualTo("s2");
+    assertThat(store().before("s2")).containsExactly("s1");
+  }
+
+  @Test
   void smallStepsDoNotAddUpToABias() throws IOException {
     useCosts();
     for (int step = 0; step < 7; step++) {
@@ -502,21 +454,6 @@ class ModelChoiceTest {
     assertThat(offer(model("s2", List.of("a", "b"), 0, 0, 0, (float) Math.log(0.14 / 0.86))))
         .isEqualTo("s1");
     assertThat(told).anyMatch(line -> line.contains("s2 is clearly more biased"));
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void anAdaptedModelIsSharedOnlyWithConsent(boolean agrees, @TempDir Path shared)
-      throws IOException {
-    store().shareIn(Optional.of(shared), agrees);
-    adapted = Optional.of(model("s1", 100).model());
-
-    assertThat(offer(model("s1", 110))).isEqualTo("s1.adapted");
-
-    Path copy = shared.resolve("model.onnx");
-    assertThat(copy).hasSameBinaryContentAs(store().file(agrees ? "s1.adapted" : "s1"));
-    assertThat(ModelCard.read(copy).json().has("adapted")).isEqualTo(agrees);
-    assertThat(ModelCard.read(copy).json().has("own")).isEqualTo(agrees);
   }
 
   @Test

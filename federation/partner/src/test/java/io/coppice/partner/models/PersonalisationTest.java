@@ -8,7 +8,6 @@ import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Loss;
-import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Scores;
 import io.coppice.partner.card.ModelCard;
@@ -19,7 +18,6 @@ import io.coppice.run.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -33,9 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * The others' patients are ill if a is high. With sigmoids, the model is fine-tuned, not blended.
- */
+/** The others' patients are ill if a is high. With sigmoids, the model cannot be blended. */
 @Tag("modes")
 class PersonalisationTest {
 
@@ -205,84 +201,20 @@ class PersonalisationTest {
   }
 
   @Test
-  void siteThatDiffersKeepsTheAdaptedModel() throws IOException {
-    Personalisation found = of(patients(1000, false), patients(500, false));
-
-    assertThat(found.keeps()).isEqualTo("adapted");
-    assertThat(found.common()).isLessThan(0.6);
-    assertThat(found.kept()).isEqualTo(found.adapted()).isGreaterThan(0.88);
-    assertThat(Personalisation.text(found.adaptationGain())).startsWith("better (+0.");
-    Path file = directory.resolve("models/run.onnx");
-    found.save(file);
-    TrainedModel saved = OnnxFile.read(file);
-    assertThat(saved.parameters())
-        .isEqualTo(found.model().parameters())
-        .isNotEqualTo(common.parameters());
-    assertThat(saved.privacy()).doesNotContain("Epsilon").contains("can reveal");
-  }
-
-  @Test
-  void siteLikeTheOthersKeepsTheCommonModel() throws IOException {
+  void anotherNetworkIsOnlyComparedWithTrainingAlone() throws IOException {
     Personalisation found = of(patients(1000, true), patients(2000, true));
 
     assertThat(found.model()).isSameAs(common);
     assertThat(Personalisation.text(found.gain())).startsWith("as good");
   }
 
-  @Test
-  void testDataOverruleTheTrainingData() throws IOException {
-    Personalisation found = of(patients(1000, false), patients(500, true));
-
-    assertThat(Personalisation.text(found.adaptationGain())).startsWith("worse (-0.");
-    assertThat(found.model()).isSameAs(common);
-    assertThat(found.kept()).isEqualTo(found.common());
-  }
-
-  /** They may all be of three people, each with a quirk that the next person lacks. */
-  @Test
-  void randomRowsAreNoEvidence() throws IOException {
-    Dataset own = patients(1000, false);
-    Datasets.Parts demo = Datasets.holdOut(own);
-
-    for (Personalisation found : List.of(of(own, null), of(demo.train(), demo.test()))) {
-      assertThat(found.skipped()).contains(Skipped.NO_NEW_CASES);
-      assertThat(found.model()).isSameAs(common);
-    }
-  }
-
-  @Test
-  void laterRowsAndManyOtherPeopleAreEvidence() throws IOException {
-    IntFunction<Object> days = row -> LocalDate.of(2020, 1, 1).plusDays(row);
-
-    assertThat(of(patients(1000, "date", days, _ -> false), null).keepsAdapted()).isTrue();
-    assertThat(of(named(1000, "P", 100), null).keepsAdapted()).isTrue();
-    assertThat(of(named(1000, "P", 3), null).skipped()).contains(Skipped.NO_NEW_CASES);
-    assertThat(of(named(1000, "P", 3), named(500, "P", 3)).skipped())
-        .contains(Skipped.NO_NEW_CASES);
-    assertThat(of(named(1000, "P", 3), named(500, "Q", 2)).keepsAdapted()).isFalse();
-  }
-
-  private Dataset named(int rows, String prefix, int people) throws IOException {
-    return patients(rows, "patient_id", row -> prefix + row % people, _ -> false);
-  }
-
   /** One half of the test data would choose each model, and is wrong about the other half. */
   @Test
   void theKeptScoreIsOfRowsThatDidNotChoose() throws IOException {
     Personalisation found =
-        of(patients(1000, false), patients(2000, "note", _ -> "", row -> row < 1000));
+        blend(patients(1000, false), patients(2000, "note", _ -> "", row -> row < 1000));
 
     assertThat(found.kept()).isLessThan(Math.min(found.common(), found.adapted()) - 0.1);
-  }
-
-  /** The test data may be of one more person, who happens to share some of the quirk. */
-  @Test
-  void aGainThatMostlyVanishesOnTestDataIsNotClear() throws IOException {
-    Personalisation found =
-        of(patients(1000, false), patients(3000, "note", _ -> "", row -> row % 5 < 2));
-
-    assertThat(found.adaptationGain().orElseThrow().low()).isPositive();
-    assertThat(found.model()).isSameAs(common);
   }
 
   @Test
@@ -292,6 +224,29 @@ class PersonalisationTest {
     assertThat(found.model()).isSameAs(common);
     assertThat(found.isUnseen()).isFalse();
     assertThat(Personalisation.text(found.gain())).isEqualTo("too few samples to tell");
+  }
+
+  @Test
+  void aWideIntervalDoesNotSayThatJoiningAddedNothing() {
+    Optional<Scores.Interval> wide = Optional.of(new Scores.Interval(-0.05, 0.08));
+    var found =
+        new Personalisation(
+            "AUC",
+            60,
+            true,
+            0.7,
+            0.7,
+            0.7,
+            0.7,
+            wide,
+            wide,
+            Optional.empty(),
+            false,
+            Optional.empty(),
+            common,
+            common);
+
+    assertThat(found.report().get(1)).contains("too few samples").doesNotContain("added nothing");
   }
 
   @Test

@@ -1,0 +1,83 @@
+package io.coppice.partner.models;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.common.WholeFile;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.table.TableSamples;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Recognises the rows behind a personal model, so that a later export shows whether any was erased.
+ *
+ * @param rows a hash of each row's features; without its label, so that swapped labels erase nobody
+ * @param people a hash of each person that a column names
+ */
+record RowHashes(List<Long> rows, Set<Long> people) {
+
+  private static final String FILE = "rows.json";
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  /**
+   * Hashes data as they were read, by those columns of a model that they have. Test data count,
+   * because each export may split the rows again.
+   */
+  static RowHashes of(Dataset train, Optional<Dataset> test, DataSpec model) {
+    List<Long> rows = new ArrayList<>();
+    Set<Long> people = new HashSet<>();
+    for (Dataset data : Stream.concat(Stream.of(train), test.stream()).toList()) {
+      Optional<TableSamples> table = TableSamples.of(data);
+      List<String> columns =
+          model.columns().stream()
+              .map(Feature::name)
+              .filter(name -> table.isPresent() && table.get().has(name))
+              .toList();
+      for (int i = 0; i < data.size(); i++) {
+        rows.add(table.isPresent() ? data.content(i, columns) : data.subject(i));
+        if (data.isNamed(i)) {
+          people.add(data.subject(i));
+        }
+      }
+    }
+    return new RowHashes(rows, people);
+  }
+
+  /**
+   * Whether newer data lack one of these rows.
+   *
+   * @param mayBeConverted whether a column looks different, which would change most hashes. If it
+   *     has, only missing people or fewer rows show an erasure
+   */
+  boolean areErasedIn(RowHashes newer, boolean mayBeConverted) {
+    Map<Long, Integer> left = new HashMap<>();
+    rows.forEach(row -> left.merge(row, 1, Integer::sum));
+    newer.rows.forEach(row -> left.merge(row, -1, Integer::sum));
+    int missing = left.values().stream().mapToInt(count -> Math.max(0, count)).sum();
+    boolean isConverted = mayBeConverted && missing > rows.size() / 2;
+    return !newer.people.containsAll(people)
+        || (isConverted ? newer.rows.size() < rows.size() : missing > 0);
+  }
+
+  /** Reads those in a model's directory; empty if they are missing or damaged. */
+  static Optional<RowHashes> read(Path directory) {
+    try {
+      return Optional.of(JSON.readValue(directory.resolve(FILE).toFile(), RowHashes.class));
+    } catch (IOException _) {
+      return Optional.empty();
+    }
+  }
+
+  void write(Path directory) throws IOException {
+    WholeFile.writeSecret(directory.resolve(FILE), JSON.writeValueAsBytes(this));
+  }
+}

@@ -1,0 +1,37 @@
+package io.coppice.partner.models;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+
+/** Gives repeated work a small share of the device's time. Not thread-safe. */
+final class Throttle {
+
+  /** A pause is this many times as long as the work before it. */
+  private static final int PAUSE_FACTOR = 20;
+
+  /** The work may have waited for a run, which says nothing about its cost. */
+  private static final Duration MAX_PAUSE = Duration.ofHours(1);
+
+  private final InstantSource clock;
+  private Instant opensAt = Instant.MIN;
+
+  Throttle(InstantSource clock) {
+    this.clock = clock;
+  }
+
+  boolean isOpen() {
+    return !clock.instant().isBefore(opensAt);
+  }
+
+  /** Does the work now, and closes for a pause, also after a failure. */
+  void run(Runnable work) {
+    Instant start = clock.instant();
+    try {
+      work.run();
+    } finally {
+      Duration pause = Duration.between(start, clock.instant()).multipliedBy(PAUSE_FACTOR);
+      opensAt = clock.instant().plus(pause.compareTo(MAX_PAUSE) < 0 ? pause : MAX_PAUSE);
+    }
+  }
+}
