@@ -21,11 +21,11 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -257,7 +257,7 @@ final class PersonalModels {
 
     /** A sentence for each column that differs from the run's, by the warning's code and column. */
     private Map<String, String> skews(TrainedModel common, Predictions answers) {
-      Map<String, String> found = new TreeMap<>();
+      Map<String, String> found = new LinkedHashMap<>();
       for (Diagnostic note :
           train.preprocess(common.data(), common.architecture().stack().input()).notes()) {
         if (note.isWarning() && SKEWS.contains(note.code())) {

@@ -22,8 +22,9 @@ import java.util.stream.Stream;
  *
  * @param rows a hash of each row's features; without its label, so that swapped labels erase nobody
  * @param people a hash of each person that a column names
+ * @param trained how many of the rows are training data; they come first
  */
-record RowHashes(List<Long> rows, Set<Long> people) {
+record RowHashes(List<Long> rows, Set<Long> people, int trained) {
 
   private static final String FILE = "rows.json";
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -49,7 +50,7 @@ record RowHashes(List<Long> rows, Set<Long> people) {
         }
       }
     }
-    return new RowHashes(rows, people);
+    return new RowHashes(rows, people, train.size());
   }
 
   /**
@@ -60,10 +61,10 @@ record RowHashes(List<Long> rows, Set<Long> people) {
    */
   boolean areErasedIn(RowHashes newer, boolean mayBeConverted) {
     Map<Long, Integer> left = new HashMap<>();
-    rows.forEach(row -> left.merge(row, 1, Integer::sum));
+    rows.subList(0, trained).forEach(row -> left.merge(row, 1, Integer::sum));
     newer.rows.forEach(row -> left.merge(row, -1, Integer::sum));
     int missing = left.values().stream().mapToInt(count -> Math.max(0, count)).sum();
-    boolean isConverted = mayBeConverted && missing > rows.size() / 2;
+    boolean isConverted = mayBeConverted && missing > trained / 2;
     return !newer.people.containsAll(people)
         || (isConverted ? newer.rows.size() < rows.size() : missing > 0);
   }

@@ -208,6 +208,20 @@ class PersonalModelsTest {
   }
 
   @Test
+  void neitherUnchangedTestDataNorANewSplitLookLikeAnErasure() throws IOException {
+    DataSpec model = common("s1").data();
+    Dataset first = data.newest();
+    export(200, 600, Export.SOUND);
+    Dataset second = data.newest();
+    export(0, 200, Export.OTHER_UNIT);
+    RowHashes used = RowHashes.of(first, Optional.of(second), model);
+
+    assertThat(used.areErasedIn(RowHashes.of(data.newest(), Optional.of(second), model), true))
+        .isFalse();
+    assertThat(used.areErasedIn(RowHashes.of(second, Optional.of(first), model), false)).isFalse();
+  }
+
+  @Test
   void theOwnerCanAcceptRowsThatLookWrong() throws IOException {
     export(0, 200, Export.OTHER_UNIT);
     renew();
