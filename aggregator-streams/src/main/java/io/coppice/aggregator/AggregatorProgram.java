@@ -1,5 +1,7 @@
 package io.coppice.aggregator;
 
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.streams.StreamsConfig;
 import static java.util.Objects.requireNonNullElse;
 
 import io.coppice.common.user.UserError;
@@ -57,7 +59,8 @@ public final class AggregatorProgram extends MicronautProgram {
               commitInterval == null ? file.commitInterval() : Duration.ofMillis(commitInterval),
               requireNonNullElse(standbyReplicas, file.standbyReplicas()),
               Optional.ofNullable(instanceId).or(file::instanceId));
-    } catch (IllegalArgumentException e) {
+    var _ = new StreamsConfig(AggregatorService.settings(config)); // refuses wrong values
+} catch (IllegalArgumentException | ConfigException e) {
       throw UserError.badInput(e, e.getMessage());
     }
   }

@@ -1,5 +1,11 @@
 package io.coppice.service;
 
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
+import org.apache.kafka.clients.producer.ProducerConfig;
+import java.util.Map;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.run.log.EventLog;
@@ -108,8 +114,20 @@ public final class ClusterOptions extends BrokerOptions {
   }
 
   private Set<String> topicNames() throws InterruptedException {
-    return ask(admin -> admin.listTopics().names().get());
-  }
+    Set<String> names = ask(admin -> admin.listTopics().names().get());
+checkClientProperties();
+return names; }
+
+/** Kafka would refuse a wrong value only when a run needs the client. */
+private void checkClientProperties() {
+Map<String, Object> settings = config().writer("check");
+for (String part : List.of("key", "value")) {
+settings.put(part + ".serializer", ByteArraySerializer.class);
+settings.put(part + ".deserializer", ByteArrayDeserializer.class);
+}
+try { var _ = new ProducerConfig(settings); var _ = ConsumerConfig.configDef().parse(settings);
+} catch (ConfigException e) { throw UserError.badInput(e, "--command-config: %s.", rootMessage(e)); }
+}
 
   /** Refuses a log of another format, before any topic is created or any record is written. */
   private void checkFormat(Set<String> topics) {

@@ -19,22 +19,6 @@ import picocli.CommandLine;
 @Tag("slow")
 class ProgramTest {
 
-  /** Ends at its second attempt to open the log. */
-  private static final class TriesTwice extends Program {
-    private int attempts;
-
-    @Override
-    protected void checkTopics(ClusterOptions at) throws InterruptedException {
-      if (++attempts == 2) {
-        throw new InterruptedException("second attempt");
-      }
-    }
-
-    @Override
-    protected Service start(EventLog log, MeterRegistry meters) {
-      throw new AssertionError("started without a registry");
-    }
-  }
 
   @Test
   void waitsForABrokerThatListensButIsSilent(@TempDir Path directory) throws Exception {
@@ -53,16 +37,4 @@ class ProgramTest {
     }
   }
 
-  @Test
-  void waitsForARegistryThatStartsLater() {
-    Program program = new TriesTwice();
-    StringWriter said = new StringWriter();
-    new CommandLine(program)
-        .setErr(new PrintWriter(said))
-        .parseArgs("--http-port=0", "--bootstrap=127.0.0.1:1", "--registry=http://127.0.0.1:1");
-    assertThatThrownBy(program::call).hasMessage("second attempt");
-    assertThat(said.toString())
-        .startsWith("The schema registry at http://127.0.0.1:1 does not answer")
-        .contains("Waiting ...");
-  }
 }

@@ -1,5 +1,7 @@
 package io.coppice.relay;
 
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.coppice.schemas.ReleasedSchemas;
 import static io.coppice.relay.Line.request;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -405,8 +407,11 @@ class RelayServerTest {
     int port = FreePorts.next();
     String protobuf = "{\"schemaType\": \"PROTOBUF\", \"schema\": \"\"}";
     var config = new ClusterConfig(kafka.cluster().bootstrapServers(), "http://127.0.0.1:" + port);
-    relay.close();
-    try (var _ = new HttpPort("127.0.0.1", port, _ -> HttpPort.Answer.json(200, protobuf));
+    HttpPort.Handler shared = request -> {
+Schema ours = ReleasedSchemas.byId().get(Integer.valueOf(request.getRequestURI().getPath().replaceAll("\\D", "")));
+return HttpPort.Answer.json(200, ours == null ? protobuf : JsonNodeFactory.instance.objectNode().put("schema", ours.toString()));
+};
+relay.close(); try (var _ = new HttpPort("127.0.0.1", port, shared);
         var _ = start(new EventLog(config, kafka.serdes()))) {
       var serde = EventLog.of(join("reader").cluster()).serdes().metrics;
 

@@ -135,7 +135,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
 
   static Stream<Thread> streamThreads() {
     return Thread.getAllStackTraces().keySet().stream()
-        .filter(thread -> thread.getName().matches("benchmark-.*-StreamThread-\\d+"));
+        .filter(thread -> thread.getName().matches("coppice-aggregator-.*-StreamThread-\\d+"));
   }
 
   static long cpuNanos(Thread thread) {

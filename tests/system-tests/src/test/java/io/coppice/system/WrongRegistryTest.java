@@ -1,5 +1,7 @@
 package io.coppice.system;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -137,12 +139,13 @@ class WrongRegistryTest {
     assertRefused(wrong.url());
   }
 
-  @Test
-  void servicesSayWhyTheyWait() throws Exception {
+  @ParameterizedTest
+@ValueSource(booleans = {false, true})
+void servicesSayWhyTheyWait(boolean isDown) throws Exception { String registry = isDown ? "http://127.0.0.1:1" : wrong.url();
     define(CLUSTER.config().registryUrl(), "first");
     String options =
         "--http-port 0 --bootstrap %s --topic-prefix %s --registry %s"
-            .formatted(CLUSTER.config().bootstrapServers(), prefix, wrong.url());
+            .formatted(CLUSTER.config().bootstrapServers(), prefix, registry);
 
     for (Program program : List.of(new AggregatorProgram(), new PruningProgram())) {
       StringWriter said = new StringWriter();
@@ -150,7 +153,7 @@ class WrongRegistryTest {
       Thread service = Thread.ofPlatform().start(() -> command.execute(options.split(" ")));
       try {
         Await.until("it waits", () -> said.toString().contains("Waiting"), said::toString);
-        assertThat(said.toString()).contains(wrong.url(), REFUSAL).hasLineCount(1);
+        assertThat(said.toString()).contains(registry, isDown ? "does not answer" : REFUSAL).hasLineCount(1);
       } finally {
         service.interrupt();
         service.join();
