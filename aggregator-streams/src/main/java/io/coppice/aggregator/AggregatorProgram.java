@@ -1,7 +1,5 @@
 package io.coppice.aggregator;
 
-import org.apache.kafka.common.config.ConfigException;
-import org.apache.kafka.streams.StreamsConfig;
 import static java.util.Objects.requireNonNullElse;
 
 import io.coppice.common.user.UserError;
@@ -15,6 +13,8 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.streams.StreamsConfig;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -59,8 +59,8 @@ public final class AggregatorProgram extends MicronautProgram {
               commitInterval == null ? file.commitInterval() : Duration.ofMillis(commitInterval),
               requireNonNullElse(standbyReplicas, file.standbyReplicas()),
               Optional.ofNullable(instanceId).or(file::instanceId));
-    var _ = new StreamsConfig(AggregatorService.settings(config)); // refuses wrong values
-} catch (IllegalArgumentException | ConfigException e) {
+      var _ = new StreamsConfig(AggregatorService.settings(config)); // refuses wrong values
+    } catch (IllegalArgumentException | ConfigException e) {
       throw UserError.badInput(e, e.getMessage());
     }
   }

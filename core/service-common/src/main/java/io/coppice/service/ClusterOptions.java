@@ -1,11 +1,5 @@
 package io.coppice.service;
 
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
-import org.apache.kafka.common.serialization.ByteArraySerializer;
-import org.apache.kafka.common.config.ConfigException;
-import org.apache.kafka.clients.consumer.ConsumerConfig;
-import org.apache.kafka.clients.producer.ProducerConfig;
-import java.util.Map;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.run.log.EventLog;
@@ -23,12 +17,18 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
+import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
 import picocli.CommandLine.Option;
 
 /** The options that say which cluster holds the log. Every program and command has the same. */
@@ -115,19 +115,24 @@ public final class ClusterOptions extends BrokerOptions {
 
   private Set<String> topicNames() throws InterruptedException {
     Set<String> names = ask(admin -> admin.listTopics().names().get());
-checkClientProperties();
-return names; }
+    checkClientProperties();
+    return names;
+  }
 
-/** Kafka would refuse a wrong value only when a run needs the client. */
-private void checkClientProperties() {
-Map<String, Object> settings = config().writer("check");
-for (String part : List.of("key", "value")) {
-settings.put(part + ".serializer", ByteArraySerializer.class);
-settings.put(part + ".deserializer", ByteArrayDeserializer.class);
-}
-try { var _ = new ProducerConfig(settings); var _ = ConsumerConfig.configDef().parse(settings);
-} catch (ConfigException e) { throw UserError.badInput(e, "--command-config: %s.", rootMessage(e)); }
-}
+  /** Kafka would refuse a wrong value only when a run needs the client. */
+  private void checkClientProperties() {
+    Map<String, Object> settings = config().writer("check");
+    for (String part : List.of("key", "value")) {
+      settings.put(part + ".serializer", ByteArraySerializer.class);
+      settings.put(part + ".deserializer", ByteArrayDeserializer.class);
+    }
+    try {
+      var _ = new ProducerConfig(settings);
+      var _ = ConsumerConfig.configDef().parse(settings);
+    } catch (ConfigException e) {
+      throw UserError.badInput(e, "--command-config: %s.", rootMessage(e));
+    }
+  }
 
   /** Refuses a log of another format, before any topic is created or any record is written. */
   private void checkFormat(Set<String> topics) {

@@ -4,10 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
-import io.coppice.run.log.EventLog;
-import io.micrometer.core.instrument.MeterRegistry;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +14,6 @@ import picocli.CommandLine;
 
 @Tag("slow")
 class ProgramTest {
-
 
   @Test
   void waitsForABrokerThatListensButIsSilent(@TempDir Path directory) throws Exception {
@@ -36,5 +31,4 @@ class ProgramTest {
           .isInstanceOfSatisfying(UserError.class, error -> assertThat(error.mayCome()).isTrue());
     }
   }
-
 }

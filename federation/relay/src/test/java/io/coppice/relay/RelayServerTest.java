@@ -1,7 +1,5 @@
 package io.coppice.relay;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import io.coppice.schemas.ReleasedSchemas;
 import static io.coppice.relay.Line.request;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -11,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.coppice.common.HttpPort;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.RelayServer.Endpoint;
@@ -39,6 +38,7 @@ import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.ReleasedSchemas;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.SchemaRegistry;
@@ -407,11 +407,19 @@ class RelayServerTest {
     int port = FreePorts.next();
     String protobuf = "{\"schemaType\": \"PROTOBUF\", \"schema\": \"\"}";
     var config = new ClusterConfig(kafka.cluster().bootstrapServers(), "http://127.0.0.1:" + port);
-    HttpPort.Handler shared = request -> {
-Schema ours = ReleasedSchemas.byId().get(Integer.valueOf(request.getRequestURI().getPath().replaceAll("\\D", "")));
-return HttpPort.Answer.json(200, ours == null ? protobuf : JsonNodeFactory.instance.objectNode().put("schema", ours.toString()));
-};
-relay.close(); try (var _ = new HttpPort("127.0.0.1", port, shared);
+    HttpPort.Handler shared =
+        request -> {
+          Schema ours =
+              ReleasedSchemas.byId()
+                  .get(Integer.valueOf(request.getRequestURI().getPath().replaceAll("\\D", "")));
+          return HttpPort.Answer.json(
+              200,
+              ours == null
+                  ? protobuf
+                  : JsonNodeFactory.instance.objectNode().put("schema", ours.toString()));
+        };
+    relay.close();
+    try (var _ = new HttpPort("127.0.0.1", port, shared);
         var _ = start(new EventLog(config, kafka.serdes()))) {
       var serde = EventLog.of(join("reader").cluster()).serdes().metrics;
 

@@ -81,7 +81,7 @@ class CuriousOperatorTest extends CoalitionStory {
   void noPatientGetsAWeight() throws Exception {
     define("people", asWords("patient_id", 0));
     answerAll("people", "yes");
-    awaitAll("people", "the data do not match");
+    awaitAll("people", "the data are not ready");
     joins.values().forEach(join -> join.await("patient_id identifies people"));
 
     define("lab", asWords("mean area", 4));
@@ -106,7 +106,7 @@ class CuriousOperatorTest extends CoalitionStory {
             + "]}";
     define("member", noisy.formatted("patient_id", 480_131));
     answerAll("member", "yes");
-    awaitAll("member", "the data do not match");
+    awaitAll("member", "the data are not ready");
 
     // Two of them have no sample of these classes.
     define("lab", noisy.formatted("mean area", rows.get(131).split(",")[4]));

@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -46,6 +44,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
 /**
@@ -140,8 +140,9 @@ class WrongRegistryTest {
   }
 
   @ParameterizedTest
-@ValueSource(booleans = {false, true})
-void servicesSayWhyTheyWait(boolean isDown) throws Exception { String registry = isDown ? "http://127.0.0.1:1" : wrong.url();
+  @ValueSource(booleans = {false, true})
+  void servicesSayWhyTheyWait(boolean isDown) throws Exception {
+    String registry = isDown ? "http://127.0.0.1:1" : wrong.url();
     define(CLUSTER.config().registryUrl(), "first");
     String options =
         "--http-port 0 --bootstrap %s --topic-prefix %s --registry %s"
@@ -153,7 +154,9 @@ void servicesSayWhyTheyWait(boolean isDown) throws Exception { String registry =
       Thread service = Thread.ofPlatform().start(() -> command.execute(options.split(" ")));
       try {
         Await.until("it waits", () -> said.toString().contains("Waiting"), said::toString);
-        assertThat(said.toString()).contains(registry, isDown ? "does not answer" : REFUSAL).hasLineCount(1);
+        assertThat(said.toString())
+            .contains(registry, isDown ? "does not answer" : REFUSAL)
+            .hasLineCount(1);
       } finally {
         service.interrupt();
         service.join();
