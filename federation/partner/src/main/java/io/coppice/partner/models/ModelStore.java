@@ -338,7 +338,9 @@ public record ModelStore(PartnerHome home) {
       }
     }
     for (Path version : entries(PERSONAL).toList()) {
-      if (!kept.contains(version.toRealPath())) {
+      // The owner may keep files here, too. Our directories are named by a UUID.
+      boolean isOurs = version.getFileName().toString().matches("[0-9a-f-]{36}");
+      if (isOurs && !kept.contains(version.toRealPath())) {
         WholeFile.deleteAll(version);
       }
     }

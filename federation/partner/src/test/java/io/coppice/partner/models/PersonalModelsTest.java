@@ -255,8 +255,10 @@ class PersonalModelsTest {
     assertThat(store.personalFiles())
         .containsExactly(store.file("s1.adapted"), shared.resolve("model.onnx"));
 
+    Path notes = Files.writeString(home.file("personal/notes.txt"), "the owner's");
     store.deletePersonal();
 
+    assertThat(notes).exists();
     assertThat(store.current()).isEqualTo("s1");
     assertThat(blends()).isEmpty();
   }
