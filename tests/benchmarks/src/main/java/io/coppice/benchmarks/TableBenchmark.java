@@ -1,5 +1,7 @@
 package io.coppice.benchmarks;
 
+import java.util.Comparator;
+import java.util.Collections;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
@@ -85,7 +87,7 @@ public final class TableBenchmark implements Callable<Integer> {
       names = "--schema",
       paramLabel = "FACTOR",
       description =
-          "Starts from a guessed schema alone, with ranges that are so many times as wide.")
+          "Starts from the schema of the largest site, with ranges that are so many times as wide.")
   private Double widening;
 
   @Option(
@@ -219,11 +221,13 @@ public final class TableBenchmark implements Callable<Integer> {
   }
 
   /**
-   * What {@code data check --write-schema} writes, with wider ranges. Those without negative
+   * What {@code data check --write-schema} writes at the largest site, with wider ranges. Those without negative
    * numbers get none.
    */
   static SchemaFile schema(Path table, double widening) throws IOException {
-    SchemaInference guess = new SchemaInference(Datasets.open(table, Split.TRAIN).labelled());
+    Dataset rows = Datasets.open(table, Split.TRAIN).labelled();
+    int[] largestSite = Collections.max(Partitioners.parse(BY_SITE).sites(rows).values(), Comparator.comparingInt(site -> site.length));
+    SchemaInference guess = new SchemaInference(rows.subset(largestSite));
     String lines =
         Pattern.compile("range: \\[(.+?), (.+?)]")
             .matcher(guess.missingLines())
