@@ -25,7 +25,6 @@ import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.ShortLedger;
 import io.coppice.run.ledger.Status;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
@@ -202,14 +201,14 @@ final class RunCoordinator {
         }
       }
       case WAITING_FOR_MASK -> {
-        // A mask that ends the run comes in one transaction with the command to finish.
+        
         if (mask.getVersion() == run.maskVersionIn(state.round() + 1)
-            && !RoundControl.ends(run, mask)) {
+            ) {
           open(at);
         }
       }
       case FINISHING -> {
-        if (progress.getDigestsMissing() == 0 && !awaitsLastValidation()) {
+        if (progress.getDigestsMissing() == 0) {
           append(state.finishing(Instant.ofEpochMilli(at), aggregatesDigest()), at);
         }
       }
@@ -218,14 +217,6 @@ final class RunCoordinator {
     continueWithQuorum(at);
   }
 
-  /**
-   * The last mask of a steered run helps to choose its result, so readers need it before the end.
-   */
-  private boolean awaitsLastValidation() {
-    return run.usesValidation()
-        && mask != null
-        && mask.getVersion() < run.maskVersionIn(state.round() + 1);
-  }
 
   /** Starts the run, or drops the round, once a quorum has waited long enough for the others. */
   private void continueWithQuorum(long at) {

@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
+import io.coppice.schemas.RoundValidated;
+import java.util.List;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.Admission;
@@ -35,7 +36,7 @@ public final class Lineage {
   public record Replay(
       RunModel model,
       Optional<Diagnostic> growingSums,
-      Map<Integer, NoisyScore> scores,
+      List<RoundValidated> scores,
       Optional<long[]> sum) {}
 
   /** Which updates a replay of a private run downloads and sums again. */

@@ -95,7 +95,7 @@ public final class RoundReader implements AutoCloseable {
     }
     Optional<List<AggregateShard>> delta = shards(deltas, round, mask.getActiveParameters());
     Optional<List<AggregateShard>> upload =
-        shards(uploads, round, closed.getImportance() ? run.uploadValues() : 0);
+        shards(uploads, round, run.uploadValues(closed.getRound()));
     if (delta.isEmpty() || upload.isEmpty()) {
       return ends("the aggregate of round " + round + " is not complete");
     }

@@ -1,8 +1,9 @@
 package io.coppice.audit;
 
+import java.util.ArrayList;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.audit.AggregateVerifier.Aggregates;
 import io.coppice.common.Diagnostic;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.UpdateShape;
@@ -80,7 +81,7 @@ public final class RunVerifier {
   private boolean sealFound;
   private Optional<String> pending = Optional.empty();
   private int withoutVerdict;
-  private final Map<Integer, NoisyScore> scores = new TreeMap<>();
+  private final List<RoundValidated> scores = new ArrayList<>();
   private final SignedPast signedPast = new SignedPast();
 
   /**
@@ -226,9 +227,9 @@ public final class RunVerifier {
       return Optional.ofNullable(folded).map(FoldedRound::sum);
     }
 
-    /** Returns the validation scores of a run with noise, by the rounds that are folded so far. */
-    Map<Integer, NoisyScore> scores() {
-      return Map.copyOf(scores);
+    /** Returns the validation scores of the rounds that are folded so far. */
+    List<RoundValidated> scores() {
+      return List.copyOf(scores);
     }
 
     Optional<Diagnostic> growingSums() {
@@ -370,7 +371,7 @@ public final class RunVerifier {
         throw new IllegalStateException(
             "Round " + closed.getRound() + " is verified, but cannot be folded.");
       }
-      fold.noisyScore().ifPresent(score -> scores.put(closed.getRound(), score));
+      fold.validation().ifPresent(scores::add);
     }
 
     private void readMaskAfter(ClosedRound round, Map<String, UpdateSubmitted> contributed) {

@@ -1,11 +1,12 @@
 package io.coppice.audit;
 
+import io.coppice.schemas.RoundValidated;
+import java.util.List;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
-import io.coppice.run.NoisyScore;
 import io.coppice.schemas.RunStopped;
 import java.util.Map;
 import java.util.Optional;
@@ -32,7 +33,7 @@ import java.util.stream.Stream;
  * @param outages which partners the sums lack, and which rounds were dropped
  * @param missingNoise a warning if the sums show that a keeper has added too little noise
  * @param growingSums a sentence if sums have become far longer than the first ones
- * @param scores the validation scores of a run with noise, by round, from the signed sums
+ * @param scores the validation scores, oldest first, from the signed sums
  * @param pending the record that the log does not hold yet; empty if none is missing
  * @param withoutVerdict submissions after the last closed round, which have no verdict
  * @param violation the first violation; empty if there is none
@@ -55,7 +56,7 @@ public record Verification(
     @JsonIgnore Optional<String> outages,
     @JsonIgnore Optional<Diagnostic> missingNoise,
     @JsonIgnore Optional<Diagnostic> growingSums,
-    @JsonIgnore Map<Integer, NoisyScore> scores,
+    @JsonIgnore List<RoundValidated> scores,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
     @JsonIgnore Optional<Violation> violation) {

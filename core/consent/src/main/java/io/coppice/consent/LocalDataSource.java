@@ -549,7 +549,7 @@ public final class LocalDataSource implements PartnerData {
       tell(
           run,
           Diagnostic.info(
-              "Fewer than %d of your people can validate the model, so the run keeps a fixed schedule.%s",
+              "Fewer than %d of your people can validate the model, so the run has no validation scores.%s",
               MIN,
               chosen.size() < fitted.size()
                   ? " Some held-out rows have changed, and others are held back with them."

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.engine.nn.Architecture;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.run.ImportedNetwork;
@@ -59,7 +60,9 @@ final class TimingRisks {
     if (ImportedNetwork.isBuiltIn(run.definition()) && !hasUsualNetwork(run)) {
       keys.add("model.network");
     }
-    if (!spec.columns().stream().allMatch(TimingRisks::isUsual)) {
+    Integer width = run.definition().getArchitecture().getWidth();
+if (width != null && width > Architecture.TABULAR_WIDTH) { keys.add("model.width"); }
+if (!spec.columns().stream().allMatch(TimingRisks::isUsual)) {
       keys.add("data.columns");
     }
     if (!IntStream.range(0, spec.means().size())

@@ -3,7 +3,6 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.MAX_PARAMETERS;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SHARE;
-import static io.coppice.run.settings.Settings.WIDEST;
 import static io.coppice.run.settings.Settings.WIDTH;
 
 import io.coppice.common.user.UserError;
@@ -21,12 +20,11 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
 
 /**
- * Makes a run fit a {@link DeviceBudget}. A table gets the widths that fit. Any other network stays
+ * Makes a run fit a {@link DeviceBudget}. A new model of a table gets a width that fits. Any other network stays
  * dense if it fits, and otherwise loses whole units.
  */
 final class BudgetDefaults {
@@ -41,13 +39,12 @@ final class BudgetDefaults {
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     try {
       Architecture network = RunDefinition.architecture(run);
-      if (run.getMaxSize() != null) {
+      if (run.getMaxSize() != null && !fitsByWidth(draft)) {
         long room = Math.max(0, run.getMaxSize() - overhead(run, network));
         run.getPruning().setMaxParameters(room / Float.BYTES);
         draft.choose(MAX_PARAMETERS, room / Float.BYTES, "the rest of the file is not weights");
       }
-      if (draft.usesValidation()) {
-        chooseWidths(draft, DeviceBudget.ofNetwork(run), network.stack());
+      if (fitsByWidth(draft)) { chooseWidth(draft, run, network);
       } else if (draft.solves()) {
         boolean fits = DeviceBudget.ofNetwork(run).holds(start(draft, network));
         boolean cuts = !fits && !new CuttableChannels(network.stack()).readers().isEmpty();
@@ -68,21 +65,16 @@ final class BudgetDefaults {
     return Footprint.of(run, network).bytes() - (long) Float.BYTES * network.layout().size();
   }
 
-  private static void chooseWidths(RunDraft draft, NetworkSize limits, LayerStack full) {
-    int widest = RoundControl.MAX_WIDTH;
-    while (widest > RoundControl.MIN_WIDTH && !limits.holds(ofWidth(full, widest))) {
-      widest--;
-    }
-    String why = "no wider network fits the budget";
-    draft.choose(WIDEST, widest, why);
-    if (draft.chosen(WIDTH).orElse(0) > widest) {
-      draft.choose(WIDTH, widest, why);
-    }
-  }
+  private static boolean fitsByWidth(RunDraft draft) {
+return draft.validatesEachRound() && !draft.continues() && !draft.is(POLICY, UnitPruning.NAME);
+}
 
-  private static LayerStack ofWidth(LayerStack full, int width) {
-    return CompactStack.of(full, UnitMasks.ofWidth(full, width)).stack();
-  }
+private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
+int width = draft.chosen(WIDTH).orElse(Architecture.TABULAR_WIDTH);
+while (width > Settings.MIN_WIDTH && !DeviceBudget.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
+draft.choose(WIDTH, --width, "no wider network fits the budget");
+}
+}
 
   /** All of a new network, or the units that a series has left. */
   private static LayerStack start(RunDraft draft, Architecture network) {
@@ -119,11 +111,9 @@ final class BudgetDefaults {
           budget.options());
     }
     Architecture network = RunDefinition.architecture(run);
-    boolean shrinks = draft.usesValidation() || policy.equals(UnitPruning.NAME);
+    boolean shrinks = fitsByWidth(draft) || policy.equals(UnitPruning.NAME);
     LayerStack least;
-    if (draft.usesValidation()) {
-      least = ofWidth(network.stack(), run.getPruning().getMaxWidth());
-    } else if (policy.equals(Surgeon.NAME)) {
+     if (policy.equals(Surgeon.NAME)) {
       least = new CuttableChannels(network.stack()).smallest();
     } else if (policy.equals(RunDefinition.NO_PRUNING)) {
       least = start(draft, network);
@@ -143,8 +133,8 @@ final class BudgetDefaults {
     if (!shrinks && !policy.equals(Surgeon.NAME) && draft.given().has(POLICY)) {
       return " Policy %s does not shrink a file, so leave --pruning out.".formatted(policy);
     }
-    if (draft.continues()) {
-      return " A smaller one needs a fresh start, without --from.";
+    if (fitsByWidth(draft) && draft.given().has(WIDTH)) { return " A narrower network may fit, so leave model.width out."; }
+if (draft.continues()) { return " A smaller one needs a fresh start, without --from.";
     }
     return awaitsStatistics(draft) ? " The partners' statistics may still change that." : "";
   }

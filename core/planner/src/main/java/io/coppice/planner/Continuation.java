@@ -295,8 +295,8 @@ public final class Continuation {
         dropped.add(ALGORITHM);
       }
     }
-    if (RunDefinition.usesValidation(run) && !TableDefaults.continues(draft)) {
-      dropped.addAll(List.of(ALGORITHM, Settings.WIDTH));
+    if (RunDefinition.validatesEachRound(run) && !TableDefaults.continues(draft)) {
+      dropped.add(ALGORITHM);
     }
     if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
       FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
@@ -333,9 +333,7 @@ public final class Continuation {
             .with(ROUNDS, rounds)
             .with(LEARNING_RATE, run.learningRate(next))
             .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
-    if (run.usesValidation()) {
-      return rest;
-    }
+    
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
@@ -355,9 +353,7 @@ public final class Continuation {
    * those that were cut by default: new units would undo the smaller updates.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
-    if (TableDefaults.continues(draft)) {
-      return draft.given().get(POLICY).orElse(earlier.getPruning().getPolicy());
-    }
+    
     boolean cuts =
         isCut(earlier) && !DeviceBudget.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
     return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.DataSettings.COLUMNS;
 import static io.coppice.run.settings.DataSettings.LABEL;
 import static io.coppice.run.settings.Settings.AGENTS;
@@ -24,7 +25,6 @@ import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.validation.RoundControl;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -175,8 +175,8 @@ public final class DataDefaults {
   static boolean hasOtherNetwork(RunDraft draft) {
     return !NoiseDefaults.suit(draft)
         && (draft.given().has(FILE)
-            || !List.of("tabular", RoundControl.NETWORK, NoiseDefaults.SHALLOW)
-                .contains(draft.given().get(NETWORK).orElse("tabular")));
+            || !List.of(Architecture.TABULAR, NoiseDefaults.SHALLOW)
+                .contains(draft.given().get(NETWORK).orElse(Architecture.TABULAR)));
   }
 
   /** Windows get no ramps, because they would multiply them. */

@@ -111,7 +111,7 @@ record DefinitionBuilder(RunDraft draft) {
     run.setEncoding(new Encodings());
     // Columns that were written by hand have no ramps.
     boolean wantsRamps =
-        draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.usesValidation());
+        draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.validatesEachRound());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
     run.getPruning()
         .setPolicy(

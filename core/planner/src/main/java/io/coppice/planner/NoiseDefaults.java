@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
@@ -27,7 +28,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -44,7 +44,7 @@ public final class NoiseDefaults {
 
   /** Wider networks need the smaller steps of plain DP-SGD. */
   private static final Set<String> SMALL =
-      Set.of("logistic", SHALLOW, "tabular", RoundControl.NETWORK);
+      Set.of("logistic", SHALLOW, Architecture.TABULAR);
 
   /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
   private static final int FOR_HIDDEN_LAYER = 1000;

@@ -23,7 +23,6 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.TrainingRun;
@@ -196,7 +195,7 @@ public final class Overrides {
     if (!name.equals(PruneFl.NAME)) {
       unused.add(IMPORTANCE_ENCODING);
     }
-    if (!List.of(UnitPruning.NAME, Surgeon.NAME, WidthPolicy.NAME).contains(name)) {
+    if (!List.of(UnitPruning.NAME, Surgeon.NAME).contains(name)) {
       unused.addAll(List.of(Settings.MAX_SIZE, Settings.MAX_MACS));
     }
     return only(setting -> !policy.ignores(setting) && !unused.contains(setting))

@@ -55,7 +55,7 @@ final class PruningDefaults {
   static void choose(RunDraft draft) {
     if (!draft.given().trainsNetwork()
         || draft.solves()
-        || draft.usesValidation()
+        || (draft.validatesEachRound() && !draft.is(POLICY, UnitPruning.NAME))
         || draft.chosen(POLICY).isPresent()) {
       return;
     }
@@ -216,7 +216,7 @@ final class PruningDefaults {
     double upload = 0; // in rounds without pruning
     for (int round = 0; round < rounds; round++) {
       upload += density;
-      if (run.uploadsIn(round)) {
+      if (run.uploadsImportanceIn(round)) {
         upload += importance;
         density *= 1 - pruning.getMaxDecrease();
       }

@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.run.algorithm.fedavg.TableFedAvg;
+import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LONG_SUMS;
@@ -33,7 +35,10 @@ import java.util.stream.Stream;
  */
 public final class Recipe {
 
-  private Recipe() {}
+  /** The limits of a table's default recipe, as text for the consent form. */
+public static final String TABLE_LIMITS = "up to %d neurons per layer, a learning rate of up to %s, and up to %d rounds".formatted(Architecture.TABULAR_WIDTH, TableFedAvg.MAX_LEARNING_RATE, TrainingDefaults.DEFAULT_ROUNDS);
+
+private Recipe() {}
 
   /**
    * The settings that {@code run start} would not choose by itself for such data, as values by key.
@@ -84,7 +89,7 @@ public final class Recipe {
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
     Stream.of("fedavg", RunDefinition.TABLE_ALGORITHM, "solve")
         .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
-    if (run.continuesFrom().isPresent() || run.usesValidation() || run.algorithm().solvesHead()) {
+    if (run.continuesFrom().isPresent() || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
     } else if (run.algorithm().trainsNetwork()) {
       choices.addAll(PruningDefaults.of(definition));
@@ -100,15 +105,10 @@ public final class Recipe {
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead
     }
-    if (setting.equals(Settings.MAX_PARAMETERS) || setting.equals(Settings.WIDEST)) {
+    if (setting.equals(Settings.MAX_PARAMETERS)) {
       return true; // a narrower network shows less
     }
-    if (run.usesValidation() && setting.equals(Settings.WIDTH)) {
-      // The first rounds from fresh weights show the most.
-      return run.continuesFrom().isPresent()
-          || run.definition().getPruning().getWidth()
-              <= Settings.WIDTH.fallback().apply(run.definition());
-    }
+    if (setting.equals(Settings.WIDTH)) { return run.definition().getArchitecture().getWidth() <= Architecture.TABULAR_WIDTH; }
     if (setting.isIn("training") && run.algorithm().solvesHead()) {
       return true; // it takes no steps
     }
@@ -123,7 +123,7 @@ public final class Recipe {
   }
 
   private static boolean includes(Setting<?> setting) {
-    return Set.of(ALGORITHM, ROUNDS, NETWORK, LOSS, RANGE).contains(setting)
+    return Set.of(ALGORITHM, ROUNDS, NETWORK, Settings.WIDTH, LOSS, RANGE).contains(setting)
         || (setting.isIn("training") && !setting.equals(LONG_SUMS))
         || (setting.isIn("pruning") && !setting.isIn(INITIAL_PRUNING.key()))
         || setting.isIn("encoding");

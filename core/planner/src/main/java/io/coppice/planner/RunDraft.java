@@ -204,8 +204,8 @@ final class RunDraft {
     return algorithm().solvesHead();
   }
 
-  /** See {@link RunDefinition#usesValidation}. */
-  boolean usesValidation() {
+  /** See {@link RunDefinition#validatesEachRound}. */
+  boolean validatesEachRound() {
     return algorithm().name().equals(RunDefinition.TABLE_ALGORITHM);
   }
 

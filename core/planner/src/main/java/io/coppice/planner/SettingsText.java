@@ -7,9 +7,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Privacy;
@@ -76,16 +74,12 @@ public final class SettingsText {
                 Figures.count(agents, "agent"),
                 agents == 1 ? "trains" : "train",
                 own.getArchitecture().getNetwork(),
-                run.usesValidation()
-                    ? own.getPruning().getWidth() + " neurons per layer"
+                own.getArchitecture().getWidth() != null ? own.getArchitecture().getWidth() + " neurons per layer"
                     : Figures.count(run.layout().size(), "parameter"),
-                own.getEvaluation().getPatience() > 0 || run.usesValidation() ? "up to " : "",
+                own.getEvaluation().getPatience() > 0 ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
                 task),
-        RoundControl.maySize(run, 0) && run.usesValidation()
-            ? "The partners' validation decides its width, up to %d."
-                .formatted(own.getPruning().getMaxWidth())
-            : pruning(own.getPruning(), run.continuesFrom().isPresent()));
+        pruning(own.getPruning(), run.continuesFrom().isPresent()));
   }
 
   private static String pruning(PruningPolicy pruning, boolean continues) {
@@ -99,9 +93,7 @@ public final class SettingsText {
                   ? ", until the model fits the budget."
                   : ", until about %.0f %% of the network is left."
                       .formatted(100 * pruning.getTargetCost()));
-      case WidthPolicy.NAME ->
-          "It starts with %d neurons per layer, and validation lets it shrink, or grow up to %d."
-              .formatted(pruning.getWidth(), pruning.getMaxWidth());
+      
       case Surgeon.NAME ->
           "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
               + " smaller and faster.";

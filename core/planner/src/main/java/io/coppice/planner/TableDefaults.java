@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INPUT;
@@ -17,15 +18,13 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.model.ContinuedModel;
-import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.DataSettings;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * Chooses {@code fedavg-table} for a table without noise. Only another model, pruning policy or
+ * Chooses {@code fedavg-table} for a table without noise. Only another model or
  * algorithm leaves that recipe. The algorithm itself refuses other settings that it cannot honour.
  */
 final class TableDefaults {
@@ -34,17 +33,11 @@ final class TableDefaults {
 
   static void choose(RunDraft draft) {
     Overrides given = draft.given();
-    boolean isWanted =
-        isTable(draft)
-            || draft.is(POLICY, WidthPolicy.NAME)
-            || draft.is(NETWORK, RoundControl.NETWORK);
-    // The runs of a comparison must differ only in their policy.
-    boolean isFree = !draft.continues() && draft.facts().purpose() != Purpose.COMPARISON;
-    if (isFree && isWanted && suit(draft)) {
+    if (!draft.continues() && isTable(draft) && suit(draft)) {
       draft.choose(
           ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
     }
-    if (draft.usesValidation() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
+    if (draft.validatesEachRound() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
       draft.propose(draft.proposed().withLinearInputs());
     }
   }
@@ -78,9 +71,7 @@ final class TableDefaults {
     return !draft.hasDifferentialPrivacy()
         && !given.has(FILE)
         && given.get(ALGORITHM).stream().allMatch(RunDefinition.TABLE_ALGORITHM::equals)
-        && given.get(NETWORK).stream().allMatch(RoundControl.NETWORK::equals)
-        && given.get(POLICY).stream()
-            .allMatch(List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING)::contains);
+        && given.get(NETWORK).stream().allMatch(Architecture.TABULAR::equals);
   }
 
   /** Warns if a table gets an algorithm for any network instead of its own. */
@@ -100,33 +91,30 @@ final class TableDefaults {
     return Optional.of(
         Diagnostic.warning(
             "not-the-table-recipe",
-            "%s, this table is trained with %s instead of %s, so it may lose accuracy if it is hard.",
-            draft.facts().purpose() == Purpose.COMPARISON
-                ? "To compare policies"
-                : "Because you chose another model, pruning policy or algorithm",
+            "Because you chose another model or algorithm, this table is trained with %s instead of %s, so it may lose accuracy if it is hard.",
+            
             general,
             own));
   }
 
   /**
-   * Whether a draft continues a steered series as one. Any other run has trained on the held-out
+   * Whether a draft continues a series of {@code fedavg-table} with that algorithm. Any other run has trained on the held-out
    * rows.
    */
   static boolean continues(RunDraft draft) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
-    return previous.latest().usesValidation() && previous.source().usesValidation() && suit(draft);
+    return previous.latest().validatesEachRound() && previous.source().validatesEachRound() && suit(draft);
   }
 
   /**
-   * Starts such a draft with the width that its series has reached.
+   * Lets a run of such a series train longer if it adds many classes.
    *
    * @param outputs of the new network
    */
   static void continuing(RunDraft draft, int outputs) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
     TrainingRun earlier = previous.latest().definition();
-    int reached = ContinuedModel.width(previous.mask());
-    draft.choose(WIDTH, reached, "that of the earlier model");
+    
     int before = earlier.getArchitecture().getClasses();
     if (outputs >= 2 * before) {
       // No statistics precede it, so the new classes are taken to be as large as the old ones.
@@ -135,7 +123,7 @@ final class TableDefaults {
           Math.clamp(
               (long) previous.latest().samplesPerRound() * outputs / before, 1, Integer.MAX_VALUE);
       TrainingDefaults.chooseSteps(draft, TrainingDefaults.batch(ofAgent), ofAgent, 1, why);
-      draft.choose(ROUNDS, Math.max(earlier.getRounds(), RoundControl.MAX_ROUNDS), why);
+      draft.choose(ROUNDS, Math.max(earlier.getRounds(), TrainingDefaults.DEFAULT_ROUNDS), why);
       double decay =
           earlier.getTraining().getWeightDecay() * decayOfClasses(outputs) / decayOfClasses(before);
       draft.choose(WEIGHT_DECAY, Moments.rounded(decay, 2), why);

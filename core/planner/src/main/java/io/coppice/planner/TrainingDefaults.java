@@ -27,7 +27,6 @@ import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Loss;
@@ -54,7 +53,7 @@ public final class TrainingDefaults {
   private static final int MIN_STEPS = 20;
   private static final int MAX_STEPS_PER_EPOCH = 50;
   private static final int SHORT_RUN = 30;
-  private static final int DEFAULT_ROUNDS = RoundControl.MAX_ROUNDS;
+  static final int DEFAULT_ROUNDS = 50;
   private static final double LARGEST_DECAY = 0.03;
 
   /** Pixels on each side. */
@@ -113,7 +112,7 @@ public final class TrainingDefaults {
       return;
     }
     boolean isTable = data.height() == 1;
-    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.usesValidation()) {
+    if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.validatesEachRound()) {
       draft.choose(
           NETWORK,
           network(areRows(data), data.channels(), data.height(), data.width()),
@@ -126,7 +125,7 @@ public final class TrainingDefaults {
         samples < SMALL ? SHORT_RUN : DEFAULT_ROUNDS,
         !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
     draft.choose(INITIAL_PRUNING, false, "the network is small");
-    if (draft.usesValidation() && samples < SMALL) {
+    if (draft.validatesEachRound() && samples < SMALL) {
       draft.choose(WIDTH, 32, "the sums of a wider network show more of a small table");
     }
     if (draft.hasDifferentialPrivacy()) {
@@ -143,7 +142,7 @@ public final class TrainingDefaults {
     if (areRows(data) && !DataDefaults.hasOtherNetwork(draft)) {
       double decay =
           Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
-              * (draft.usesValidation()
+              * (draft.validatesEachRound()
                   ? TableDefaults.decayOfClasses(data.classes())
                   : WeightDecay.ofClasses(data.classes()));
       draft.choose(
@@ -224,7 +223,7 @@ public final class TrainingDefaults {
   }
 
   private static String network(boolean areRows, int channels, int height, int width) {
-    return areRows ? "tabular" : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
+    return areRows ? Architecture.TABULAR : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
   }
 
   /**
@@ -273,7 +272,7 @@ public final class TrainingDefaults {
    */
   static void choosePatience(RunDraft draft) {
     if (draft.chosen(EVALUATION_PATIENCE).isPresent()
-        || draft.usesValidation()
+        || draft.validatesEachRound()
         || draft.continues()
         || draft.hasDifferentialPrivacy()
         || draft.solves()

@@ -85,7 +85,7 @@ class BudgetDefaultsTest {
 
   /** The largest mask that a run can end with, after random updates. */
   private Mask lastMask(RunDefinition run, Mask first) {
-    if (run.usesValidation()) {
+    if (run.validatesEachRound()) {
       int widest = run.definition().getPruning().getMaxWidth();
       return UnitMasks.ofWidth(run.architecture().stack(), widest);
     }

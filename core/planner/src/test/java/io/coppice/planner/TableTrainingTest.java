@@ -13,7 +13,6 @@ import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.learning.training.NestedTrainer;
 import io.coppice.learning.training.Predictor;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.run.RunDefinition;

@@ -143,17 +143,6 @@ public final class CompactStack {
     return left;
   }
 
-  /**
-   * Writes the smaller network's parameters back; the inverse of {@link #parameters}.
-   *
-   * @param left in the layout order of {@link #stack}
-   * @param full changed in place; the parameters of cut units keep their values
-   */
-  public void store(float[] left, float[] full) {
-    for (int i = 0; i < left.length; i++) {
-      full[sources[i]] = left[i];
-    }
-  }
 
   /**
    * Returns one value for each active parameter of the full network, 0 for those of cut units.

@@ -81,19 +81,7 @@ public final class Growth {
    * @return a new array of marked parameters
    */
   public static float[] withUnits(float[] parameters, Architecture network, long seed) {
-    return withUnits(parameters, network, seed, NEW_PERCENT);
-  }
-
-  /**
-   * Like {@link #withUnits(float[], Architecture, long)}, but replaces all cut units, so that a
-   * later mask can switch them on.
-   */
-  public static float[] withAllUnits(float[] parameters, Architecture network, long seed) {
-    return withUnits(parameters, network, seed, 100);
-  }
-
-  private static float[] withUnits(
-      float[] parameters, Architecture network, long seed, int percent) {
+    
     Units units = Units.of(network.stack());
     UnitMasks masks = new UnitMasks(units, network.layout());
     BitSet old = masks.active(Mask.ofNonZero(network.layout(), parameters));
@@ -101,7 +89,7 @@ public final class Growth {
     for (Units.Group group : units.groups()) {
       Arrays.stream(group.units())
           .filter(unit -> !old.get(unit))
-          .limit(Math.ceilDiv(group.units().length * percent, 100))
+          .limit(Math.ceilDiv(group.units().length * NEW_PERCENT, 100))
           .forEach(wanted::set);
     }
     float[] fresh = marked(InitialParameters.of(network, seed), masks.mask(units.filled(wanted)));

@@ -66,20 +66,6 @@ public record UnitMasks(Units units, ParameterLayout layout) {
         .orElseThrow();
   }
 
-  /**
-   * Returns the mask that leaves only the first {@code width} units of each hidden layer. Narrower
-   * layers, and units that cannot be cut, stay whole.
-   */
-  public static Mask ofWidth(LayerStack stack, int width) {
-    Units units = Units.of(stack);
-    BitSet active = new BitSet();
-    for (Units.Group group : units.groups()) {
-      Arrays.stream(group.units())
-          .limit(group.fixed() ? Long.MAX_VALUE : width)
-          .forEach(active::set);
-    }
-    return new UnitMasks(units, stack.layout()).mask(active);
-  }
 
   /**
    * Returns the mask in which a weight is active if the units that it makes and reads both are.

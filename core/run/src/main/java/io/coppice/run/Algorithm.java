@@ -97,10 +97,8 @@ public interface Algorithm {
     return run.layout().size();
   }
 
-  /** How many values an agent uploads for a mask decision, in the rounds that ask for them. */
-  default int uploadValues(RunDefinition run) {
-    return run.layout().size();
-  }
+  /** How many validation sums end the upload of each round. */
+default int validationValues() { return 0; }
 
   /** Whether the state after a round is worth an evaluation; -1 stands for the initial one. */
   default boolean predictsAfter(RunDefinition run, int round) {

@@ -98,13 +98,12 @@ public record RunDefinition(
    */
   private static final double WIDEST_INT16_SUM = 512;
 
-  /** Neurons per layer for one partner's table alone. */
-  private static final int SOLO_WIDTH = 64;
+  
 
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
 
-  /** The algorithm of {@linkplain #usesValidation steered} runs. */
+  /** The algorithm for tables without noise. */
   public static final String TABLE_ALGORITHM = "fedavg-table";
 
   /**
@@ -166,12 +165,9 @@ public record RunDefinition(
       return ImportedNetwork.architecture(run);
     }
     List<Integer> input = run.getArchitecture().getInputShape();
-    return new Architecture(
-        run.getArchitecture().getNetwork(),
-        input.get(0),
-        input.get(1),
-        input.get(2),
-        run.getArchitecture().getClasses());
+    Architecture network = new Architecture(run.getArchitecture().getNetwork(), input.get(0), input.get(1), input.get(2), run.getArchitecture().getClasses());
+Integer width = run.getArchitecture().getWidth();
+return width == null ? network : network.withHiddenWidth(width);
   }
 
   /**
@@ -211,9 +207,9 @@ public record RunDefinition(
     return algorithm().mostValues(this);
   }
 
-  /** The length of an upload for a mask decision. */
-  public int uploadValues() {
-    return algorithm().uploadValues(this);
+  /** The length of a round's upload: any importance, followed by any validation sums. */
+  public int uploadValues(int round) {
+    return (uploadsImportanceIn(round) ? layout.size() : 0) + algorithm().validationValues();
   }
 
   /** How large the updates of a round may be. */
@@ -315,19 +311,19 @@ public record RunDefinition(
     return run.getPrivacy() != null && run.getPrivacy().getEpsilon() != null;
   }
 
-  /** Whether validation sums in every round decide the learning rate, the width and the end. */
-  public boolean usesValidation() {
-    return usesValidation(definition);
+  /** Whether agents sum the model's error on held-out rows in every round. */
+  public boolean validatesEachRound() {
+    return validatesEachRound(definition);
   }
 
-  /** Like {@link #usesValidation()}, for a definition that may be incomplete. */
-  public static boolean usesValidation(TrainingRun run) {
+  /** Like {@link #validatesEachRound()}, for a definition that may be incomplete. */
+  public static boolean validatesEachRound(TrainingRun run) {
     return TABLE_ALGORITHM.equals(run.getAlgorithm());
   }
 
   /** Whether agents set rows aside to validate the model, with or without noise. */
   public boolean holdsOut() {
-    return usesValidation() || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
+    return validatesEachRound() || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
   }
 
   /** The round of another run that this one continues from, if any. */
@@ -638,9 +634,14 @@ public record RunDefinition(
         : initial + (until - decisions.first()) / decisions.every() + 1;
   }
 
-  /** Whether agents upload something for a mask decision after this round. */
+  /** Whether the updates of a round have an upload beside their delta. */
   public boolean uploadsIn(int round) {
-    return (usesValidation() || upload() != DecisionUpload.NOTHING) && decisions().contains(round);
+    return uploadValues(round) > 0;
+  }
+
+  /** Whether agents upload importance for a mask decision after this round. */
+  public boolean uploadsImportanceIn(int round) {
+    return upload() != DecisionUpload.NOTHING && decisions().contains(round);
   }
 
   /** Whether the policy is {@link #NO_PRUNING}. */
@@ -664,12 +665,7 @@ public record RunDefinition(
 
   /** Trains the run's network without pruning, and without the others. */
   public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
-    Mask mask =
-        usesValidation()
-            ? UnitMasks.ofWidth(
-                architecture().stack(), Math.min(SOLO_WIDTH, definition.getPruning().getMaxWidth()))
-            : Mask.full(layout());
-    return new SoloTrainer(architecture(), loss(), mask, initial, pause);
+    return new SoloTrainer(architecture(), loss(), Mask.full(layout()), initial, pause);
   }
 
   /**
@@ -677,7 +673,7 @@ public record RunDefinition(
    * are not clipped.
    */
   public double soloLearningRate() {
-    return usesValidation()
+    return validatesEachRound()
         ? Math.min(learningRate(0), architecture().predictsNumber() ? 0.05 : 0.1)
         : learningRate(0);
   }
@@ -746,9 +742,9 @@ public record RunDefinition(
     return list.stream().mapToDouble(Double::doubleValue).toArray();
   }
 
-  /** The scheduled step size. In a steered run, it falls linearly to 0 in the second half. */
+  /** The scheduled step size. With {@link #TABLE_ALGORITHM}, it falls linearly to 0 in the second half. */
   public double learningRate(int round) {
-    double schedule = usesValidation() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
+    double schedule = validatesEachRound() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
     return schedule
         * definition.getTraining().getLearningRate()
         * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));

@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import io.coppice.schemas.RoundValidated;
 import io.coppice.engine.model.Mask;
 import java.util.Optional;
 
@@ -36,8 +37,8 @@ public interface ServerStep {
   /** Resumes from a {@link #checkpoint}. */
   default void restore(float[] checkpoint, Mask mask) {}
 
-  /** What the noisy validation sums have shown so far; empty if there were none. */
-  default Optional<NoisyScore> noisyScore() {
+  /** What the noisy validation sums have shown up to the round just applied; empty if there were none. */
+  default Optional<RoundValidated> validation(int round) {
     return Optional.empty();
   }
 }

@@ -114,9 +114,11 @@ final class NextRun {
               Lineage.Updates.ALL,
               RunVerifier.Options.DEFAULT_THREADS);
       trained = replay.model();
-      view.validation().prove(replay.scores());
+      if (earlier.hasDifferentialPrivacy()) { // without noise, a score comes one round later
+view.validation().prove(replay.scores());
+}
       validated =
-          earlier.usesValidation()
+          earlier.validatesEachRound()
               ? view.validation().near(round.round())
               : view.validation().newest();
     } catch (Violation e) {
@@ -249,7 +251,7 @@ final class NextRun {
     // Errors are means over the partners, and depend on the classes.
     if (next.holdsOut()
         && next.partners().equals(earlier.partners())
-        && next.usesValidation() == earlier.usesValidation()
+        && next.validatesEachRound() == earlier.validatesEachRound()
         && next.layout().equals(earlier.layout())) {
       validated
           .filter(ValidationScore::isConclusive)

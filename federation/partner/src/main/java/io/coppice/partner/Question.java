@@ -1,7 +1,6 @@
 package io.coppice.partner;
 
 import io.coppice.consent.RunConsent;
-import io.coppice.run.validation.RoundControl;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -26,7 +25,7 @@ public sealed interface Question {
 
   /**
    * On the first day: does the owner take part in the private runs of these partners? Without a
-   * trainer, a yes also covers validation sums, and the {@link RoundControl#LIMITS} of runs on
+   * trainer, a yes also covers validation sums, and the default recipe of runs on
    * tables.
    *
    * @param limit the epsilon of all runs together; 0 if the first run with noise will ask for one

@@ -1,9 +1,9 @@
 package io.coppice.partner;
 
+import io.coppice.planner.Recipe;
 import io.coppice.consent.RunConsent;
 import io.coppice.data.Notation;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.validation.RoundControl;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -216,7 +216,7 @@ public final class TerminalApprover implements Approver {
           first.requiresNoise()
               ? "    If you make an exception later, a table's defaults are%n    %s.%n"
               : "    A table's defaults are %s.%n",
-          RoundControl.LIMITS);
+          Recipe.TABLE_LIMITS);
     }
     out.print(
         """

@@ -2,7 +2,6 @@ package io.coppice.partner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.validation.RoundControl;
 import java.io.PrintWriter;
 import java.io.StringReader;
 import java.io.StringWriter;

@@ -3,7 +3,6 @@ package io.coppice.pruning.service;
 import io.coppice.engine.model.Mask;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.LogTensors;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
@@ -18,7 +17,6 @@ import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
@@ -236,7 +234,7 @@ final class RunPublisher extends RunWorker {
 
   private boolean needsCheckpoint(int round) {
     int every = run.definition().getCheckpointEvery();
-    int distance = run.usesValidation() ? every : Math.min(CHECKPOINT_DISTANCE, every);
+    int distance = Math.min(CHECKPOINT_DISTANCE, every);
     return round > follower.state().lastRound() || round - newestCheckpointRound() >= distance;
   }
 
@@ -268,9 +266,7 @@ final class RunPublisher extends RunWorker {
     if (mask != null) {
       mask.setDigest(ContentDigest.of(mask));
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);
-      if (RoundControl.ends(run, mask)) {
-        finish("the partners' validation error has stopped falling");
-      }
+      
     }
     for (CheckpointShard shard : checkpoint) {
       writer.sendByShard(
@@ -319,7 +315,7 @@ final class RunPublisher extends RunWorker {
         LOG.warn("run {} round {}: skipped a sum that is far too long", run.id(), round);
         publishOnce(new SumSkipped(round));
       }
-      follower.fold().noisyScore().ifPresent(score -> publish(round, score));
+      follower.fold().validation().ifPresent(this::publishOnce);
       if (RunDefinition.isInitialPruning(round)) {
         due = new Due(folded.closed(), folded.proposed(), null, null);
       } else if (run.newMaskAfter(round)) {
@@ -331,14 +327,6 @@ final class RunPublisher extends RunWorker {
     }
   }
 
-  private void publish(int round, NoisyScore score) {
-    publishOnce(
-        RoundValidated.newBuilder()
-            .setRound(round)
-            .setError(score.error())
-            .setStandardError(score.standardError())
-            .build());
-  }
 
   /** After a restart, the rounds since the checkpoint are folded again. */
   private void publishOnce(SpecificRecord event) {

@@ -23,7 +23,6 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
@@ -67,14 +66,14 @@ final class SimulatedRun {
 
   /**
    * @param random draws noise and rounding. Agents draw their batches in secret, as in a real run
-   * @throws IllegalArgumentException if the run is open, or its policy needs uploads
+   * @throws IllegalArgumentException if the run is open, or imports its network
    */
   SimulatedRun(RunDefinition run, RandomGenerator random) {
     Preconditions.checkArgument(
         run.isPrivate()
-            && run.upload() == DecisionUpload.NOTHING
+            
             && run.definition().getModel() == null,
-        "Only private runs of built-in networks are simulated, with a policy that needs no uploads.");
+        "Only private runs of built-in networks are simulated.");
     this.run = run;
     this.random = random;
     this.validation = new ValidationCurve(run);
@@ -109,9 +108,8 @@ final class SimulatedRun {
     float[] initial = run.initialParameters();
     fold.onMask(mask(0, policy.initialMask(run, initial)).build());
     fold.restore(0, 0, initial);
-    validation.take(fold.newestMask());
     for (int round = 0;
-        round <= run.lastRound() && !RoundControl.ends(run, fold.newestMask());
+        round <= run.lastRound();
         round++) {
       List<ClientUpdate> updates = new ArrayList<>();
       for (ClientWork agent : agents) {
@@ -136,8 +134,8 @@ final class SimulatedRun {
                 .setDecision(decision.changesSince(fold.mask()))
                 .setFigures(decision.toLog())
                 .build());
-        validation.take(fold.newestMask());
-      }
+        }
+fold.validation().ifPresent(validation::take);
       models.add(fold.model());
     }
   }

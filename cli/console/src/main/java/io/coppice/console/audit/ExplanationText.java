@@ -15,7 +15,6 @@ import io.coppice.audit.explain.Explanation.Rejection;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.TextTable;
-import io.coppice.run.validation.RoundControl.Validity;
 import io.coppice.schemas.CloseReason;
 import java.io.PrintWriter;
 import java.util.List;
@@ -125,11 +124,7 @@ public record ExplanationText(PrintWriter out) {
     } else {
       line(
           "policy",
-          "%s, %s",
-          policy,
-          Validity.named(decision.stopReason())
-              .map(ExplanationText::text)
-              .orElse("stopped by " + decision.stopReason()));
+          "%s, stopped by %s", policy, decision.stopReason());
     }
     decision.figures().forEach((name, value) -> line("", "%s %s", name, number(value)));
     line(
@@ -178,13 +173,6 @@ public record ExplanationText(PrintWriter out) {
     table.print(out);
   }
 
-  private static String text(Validity validity) {
-    return switch (validity) {
-      case VALID -> "following the partners' validation";
-      case TOO_FEW -> "without validation, because a partner has too few people to hold some out";
-      case IMPOSSIBLE -> "without validation, because honest agents cannot have sent its sums";
-    };
-  }
 
   private static String text(Recomputation recomputation) {
     return switch (recomputation.outcome()) {

@@ -107,10 +107,10 @@ public final class ResultCommand extends Subcommand {
       out.printf(
           "%s: the best %smodel, %s%s, %s.%n",
           file,
-          model.mask().density() < 1 && !run.usesValidation() ? "pruned " : "",
+          model.mask().density() < 1 ? "pruned " : "",
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           verdict(best),
-          view.sizeAfter(model.round(), model.mask().density()));
+          view.size(model.mask().density()));
       if (best.flatMap(RoundProgress::verdict).isPresent()) {
         out.println("That test score is as reported; the log cannot prove it.");
       }
@@ -148,7 +148,7 @@ public final class ResultCommand extends Subcommand {
     if (view.bestRound().filter(best -> view.isChosenByScore(best.round())).isPresent()) {
       out.println(RunView.CHOSEN_BY_SCORE);
     }
-    if (view.run().decisions().contains(0) && !view.run().usesValidation()) {
+    if (view.run().decisions().contains(0)) {
       details()
           .println(
               "The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);

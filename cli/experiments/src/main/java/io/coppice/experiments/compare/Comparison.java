@@ -16,7 +16,6 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
@@ -180,10 +179,7 @@ public final class Comparison {
       throw UserError.badInput(
           "--policies: none of them cuts to a budget; add units, or leave the budget out.");
     }
-    if (policies.contains(WidthPolicy.NAME) && !options.given.has(Settings.ALGORITHM)) {
-      throw UserError.badInput(
-          "--policies: width needs a table and '--set algorithm=fedavg-table', and compares only with none.");
-    }
+    
     for (double accuracy : options.accuracies) {
       if (!(accuracy > 0 && accuracy <= 1)) {
         throw UserError.badInput(

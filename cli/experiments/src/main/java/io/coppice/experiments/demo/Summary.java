@@ -147,11 +147,11 @@ record Summary(
   }
 
   private static void print(RunView view, MaskSize mask, PrintWriter out) {
-    Optional<Integer> width = view.validation().width(view.resultRound());
-    if (width.isPresent()) {
+    Integer width = view.run().definition().getArchitecture().getWidth();
+if (width != null && mask.density() == 1) {
       out.printf(
           "The network has %d neurons per layer, and %s parameters.%n",
-          width.get(), count(mask.activeParameters()));
+          width, count(mask.activeParameters()));
       return;
     }
     out.printf(

@@ -1,5 +1,6 @@
 package io.coppice.learning.blend;
 
+import io.coppice.learning.training.ClippedTrainer;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.engine.model.Mask;
@@ -11,7 +12,6 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Blend;
 import io.coppice.learning.training.Blend.Weights;
 import io.coppice.learning.training.BoostedTrees;
-import io.coppice.learning.training.NestedTrainer;
 import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.WeightDecay;
 import java.util.ArrayList;
@@ -236,7 +236,7 @@ public final class Blender {
 
   /** SGD with clipped gradients, weight decay, and a learning rate that falls to 0. */
   private float[] trainNetwork(Dataset rows, int steps) {
-    NestedTrainer trainer = new NestedTrainer(network, common.loss(), Blend.WIDTH, BATCH);
+    ClippedTrainer trainer = new ClippedTrainer(network, common.loss(), BATCH);
     float[] model = InitialParameters.of(network, 0);
     Mask mask = Mask.full(network.layout());
     Random random = new Random(0);
@@ -245,7 +245,7 @@ public final class Blender {
       double rate = (outputs == 1 ? 0.05 : 0.3) * (steps - done) / steps;
       int[] batches = random.ints(STAGE * BATCH, 0, rows.size()).toArray();
       mask.scatterAdd(
-          trainer.train(rows, batches, model, rate, false, () -> true).activeDelta(), model);
+          trainer.train(rows, batches, model, mask, rate, null, () -> true).activeDelta(), model);
       double decay = Math.min(0.004, rate * WeightDecay.ofSamples(rows.size()));
       float kept = (float) Math.pow(1 - decay * 2 / Math.max(2, outputs), STAGE);
       for (ParameterTensor weights : network.layout().prunable()) {

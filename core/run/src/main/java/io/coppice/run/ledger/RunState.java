@@ -635,7 +635,7 @@ public final class RunState {
         closed.getDeltaShards() >= 1
             && closed.getDeltaShards() <= most
             && closed.getImportanceShards()
-                == (closed.getImportance() ? run.shards().count(run.uploadValues()) : 0),
+                == run.shards().count(run.uploadValues(closed.getRound())),
         "deltaShards",
         "A round of the run does not have %d delta and %d importance shards.",
         closed.getDeltaShards(),

@@ -69,7 +69,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
       throw misplaced(entry, "an aggregate of kind " + shard.getKind());
     }
     isInPartition(entry, shard.getShard());
-    int shards = run.shards().count(delta ? run.mostValues() : run.uploadValues());
+    int shards = run.shards().count(delta ? run.mostValues() : run.uploadValues(shard.getRound()));
     if (shard.getShard() < 0
         || shard.getShard() >= shard.getShards()
         || (delta ? shard.getShards() > shards : shard.getShards() != shards)

@@ -71,10 +71,10 @@ public final class ContinuedModel {
     }
     checkArgument(earlier.hasLayers(), "Coppice cannot add classes to a network without layers");
     Architecture old = earlier.architecture();
-    return Optional.of(
-        old.onnx() == null
-            ? new Architecture(old.network(), old.channels(), old.height(), old.width(), classes)
-            : OnnxNetwork.of(old.onnx()).withClasses(classes));
+    if (old.onnx() != null) { return Optional.of(OnnxNetwork.of(old.onnx()).withClasses(classes)); }
+TrainingRun wider = TrainingRun.newBuilder(earlier.definition()).build();
+wider.getArchitecture().setClasses(classes);
+return Optional.of(RunDefinition.architecture(wider));
   }
 
   /**
@@ -101,28 +101,18 @@ public final class ContinuedModel {
       return parameters;
     }
     parameters = Growth.withClasses(parameters, earlier.layout(), network.get().layout());
-    if (RunDefinition.usesValidation(run)) {
+    if (RunDefinition.validatesEachRound(run)) {
       checkArgument(
-          earlier.usesValidation(),
+          earlier.validatesEachRound(),
           "its model may have trained on the rows that %s validates with",
           run.getAlgorithm());
-      // Otherwise most neurons could be fresh ones, whose first sums reveal the most.
-      int reached = width(trained.mask());
-      checkArgument(
-          run.getPruning().getWidth() <= reached,
-          "pruning.width is above the %d that it has reached",
-          reached);
-      return Growth.withAllUnits(parameters, network.get(), run.getSeed());
+      
     }
     return run.getPruning().getPolicy().equals(UnitPruning.NAME)
         ? Growth.withUnits(parameters, network.get(), run.getSeed())
         : parameters;
   }
 
-  /** The neurons in each hidden layer that a mask of a steered run leaves. */
-  public static int width(Mask mask) {
-    return mask.kept(0) / mask.layout().prunable().getFirst().shape().getLast();
-  }
 
   /** Throws an IllegalArgumentException unless every output keeps its class. */
   public static void checkClasses(RunDefinition earlier, List<String> classes) {

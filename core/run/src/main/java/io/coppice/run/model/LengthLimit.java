@@ -68,7 +68,7 @@ final class LengthLimit {
     if (!skips && length > 0) {
       watchGrowth(round, Math.max(length, MIN_GRADIENT * path));
     }
-    if (run.newMaskAfter(round) && !run.usesValidation()) { // those have a mask after every round
+    if (run.newMaskAfter(round)) {
 
       usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;
       reference = Math.max(reference, path); // pruning makes honest gradients large again

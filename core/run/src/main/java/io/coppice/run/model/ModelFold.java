@@ -1,9 +1,10 @@
 package io.coppice.run.model;
 
+import io.coppice.run.validation.ValidationSums;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.common.Diagnostic;
 import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;
@@ -68,6 +69,7 @@ public final class ModelFold {
   private Mask mask;
   private int maskVersion;
   private int nextRound;
+private Optional<RoundValidated> validation = Optional.empty();
 
   /** Digest of the deltas that were folded last; null before the first. */
   private ByteBuffer deltasDigest;
@@ -147,10 +149,12 @@ public final class ModelFold {
     return limit.warning();
   }
 
-  /** Like {@link ServerStep#noisyScore}. */
-  public Optional<NoisyScore> noisyScore() {
-    return server.noisyScore();
-  }
+  /**
+ * The validation score that follows from the round that was folded last; empty if that round has no validation sums. It needs {@link FoldDetail#DECISIONS}.
+ */
+public Optional<RoundValidated> validation() {
+return validation;
+}
 
   public Mask mask() {
     return mask;
@@ -290,7 +294,7 @@ public final class ModelFold {
     } else if (decides && !skips && !run.hasExactSums()) {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
-    float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;
+    float[] upload = detail == FoldDetail.DECISIONS && round.getImportance() ? importances.remove(nextRound).join() : null;
     Mask proposed = isInitialPruning() ? proposed(round) : null;
     float[] before = parameters;
     if (skips) {
@@ -298,7 +302,13 @@ public final class ModelFold {
     } else {
       parameters = server.apply(nextRound, values, mask, before);
     }
-    return new FoldedRound(
+    if (run.validatesEachRound() && upload != null) {
+validation = Optional.of(ValidationSums.score(run, nextRound, upload));
+upload = run.uploadsImportanceIn(nextRound) ? Arrays.copyOf(upload, before.length) : null;
+} else {
+validation = server.validation(nextRound);
+}
+return new FoldedRound(
         round,
         mask,
         before,
@@ -332,7 +342,7 @@ public final class ModelFold {
     Parts importance = importances.get(round.getRound());
     boolean uploaded =
         !round.getImportance()
-            || (importance != null && importance.isComplete(round, run.uploadValues()));
+            || (importance != null && importance.isComplete(round, shape.importanceValues()));
     return uploaded
         && (!isInitialPruning()
             || round.getContributors().stream()

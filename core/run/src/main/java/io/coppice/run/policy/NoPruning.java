@@ -9,8 +9,7 @@ import io.coppice.schemas.TrainingRun;
 /** Federated averaging (FedAvg): the mask never changes. */
 public final class NoPruning implements MaskPolicy {
 
-  /** A steered run keeps its width, but validation still decides its learning rate and its end. */
-  private static final MaskPolicy WIDTH_POLICY = new WidthPolicy();
+  
 
   @Override
   public String name() {
@@ -24,28 +23,14 @@ public final class NoPruning implements MaskPolicy {
 
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
-    return RunDefinition.usesValidation(run)
-        ? WIDTH_POLICY.schedule(run)
-        : new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING);
+    return  new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING);
   }
 
-  @Override
-  public int lastPruning(TrainingRun run) {
-    return -1;
-  }
 
-  @Override
-  public Mask initialMask(RunDefinition run, float[] parameters) {
-    return run.usesValidation()
-        ? WIDTH_POLICY.initialMask(run, parameters)
-        : MaskPolicy.super.initialMask(run, parameters);
-  }
 
   @Override
   public Decider begin(RunDefinition run) {
-    if (run.usesValidation()) {
-      return WIDTH_POLICY.begin(run);
-    }
+    
     return _ -> {
       throw new IllegalStateException("Policy none never decides a mask.");
     };

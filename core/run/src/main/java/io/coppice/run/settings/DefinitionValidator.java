@@ -122,14 +122,7 @@ public final class DefinitionValidator {
         Settings.EPSILON,
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
         algorithm.name());
-    for (Setting<?> width : List.of(Settings.WIDTH, Settings.WIDEST)) {
-      expect(
-          defined.usesValidation() || width.value(run).isEmpty(),
-          width,
-          "%s is only for algorithm %s, the default for tables without noise; leave it out.",
-          width,
-          RunDefinition.TABLE_ALGORITHM);
-    }
+    expect(Settings.isTabular(run) || run.getArchitecture().getWidth() == null, Settings.WIDTH, "model.width is only for the network tabular; leave it out.");
     algorithm.check(defined, this::expect);
     int bits = run.getEncoding().getBits();
     againstBits(run, defined.layout())

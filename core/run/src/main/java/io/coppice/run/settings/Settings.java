@@ -14,7 +14,6 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -72,8 +71,8 @@ public final class Settings {
 
   private static final long MINUTE_MILLIS = 60_000;
 
-  private static final SettingType<Integer> WIDTHS =
-      whole("a whole number from 4 to 128", RoundControl.MIN_WIDTH, RoundControl.MAX_WIDTH);
+  /** The fewest neurons in a hidden layer of the network for tables. */
+public static final int MIN_WIDTH = 4;
 
   private static final String PRUNEFL = "prunefl";
 
@@ -135,7 +134,7 @@ public final class Settings {
           Setting.optional(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; tiny for small images, mobilenet for photos and elastic for tables in --data, tabular for columns with ramps, mlp for others",
+                  "lenet5; tiny for small images, mobilenet for photos, tabular for columns with ramps, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
@@ -176,7 +175,9 @@ public final class Settings {
               .otherwise(
                   run -> ModelFile.classes(run).or(() -> DataSettings.classes(run)).orElse(10)));
 
-  public static final Setting<Loss> LOSS =
+  public static final Setting<Integer> WIDTH = add(Setting.optional("model.width", whole("a whole number from 4 to 512", MIN_WIDTH, 512), "64; 32 below 1,000 rows", "Neurons in each hidden layer of the network tabular; owners are asked about more than 64").in("architecture.width").otherwise(run -> isTabular(run) ? Architecture.TABULAR_WIDTH : null));
+
+public static final Setting<Loss> LOSS =
       add(
           Setting.optional(
                   "model.loss",
@@ -475,7 +476,7 @@ public final class Settings {
           Setting.optional(
                   "pruning.policy",
                   SettingType.text("a policy that 'coppice policies' lists"),
-                  "prunefl; width for a table, units in other private runs (docs/policies.md)",
+                  "prunefl; none for a table, units in other private runs (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
               .otherwise(_ -> PRUNEFL)
               .alwaysShown());
@@ -536,22 +537,7 @@ public final class Settings {
                           ? 0.2
                           : null));
 
-  public static final Setting<Integer> WIDEST =
-      add(
-          Setting.optional(
-                  "pruning.widest",
-                  WIDTHS,
-                  "128",
-                  "Most neurons per layer that the network of a table may grow to")
-              .in("pruning.maxWidth"));
-
-  public static final Setting<Integer> WIDTH =
-      add(
-          Setting.optional(
-              "pruning.width",
-              WIDTHS,
-              "64; 32 below 1,000 rows; in a series, that of the earlier model",
-              "Neurons per layer that the network of a table starts with"));
+  
 
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
       add(
@@ -712,7 +698,7 @@ public final class Settings {
 
   /** Those that users can set. */
   public static final List<Setting<?>> ALL =
-      STORED.stream().filter(one -> !List.of(SHARE, WIDEST, MAX_PARAMETERS).contains(one)).toList();
+      STORED.stream().filter(one -> !List.of(SHARE, MAX_PARAMETERS).contains(one)).toList();
 
   private Settings() {}
 
@@ -732,7 +718,7 @@ public final class Settings {
 
   private static String defaultNetwork(TrainingRun run) {
     return DataSettings.haveRamps(run)
-        ? "tabular"
+        ? Architecture.TABULAR
         : DataSettings.rows(run).isPresent() ? "mlp" : "lenet5";
   }
 
@@ -743,7 +729,7 @@ public final class Settings {
   private static double serverLearningRate(TrainingRun run) {
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       // Small steps suit noise, and the more so the wider the layers are.
-      return run.getArchitecture().getNetwork().equals("tabular") ? 0.02 : 0.007;
+      return isTabular(run) ? 0.02 : 0.007;
     }
     double ofTiny = run.getArchitecture().getInputShape().getFirst() == 1 ? 0.02 : 0.015;
     // At 2, the model would swing forever around an optimum that agents reach within a round.
@@ -753,7 +739,10 @@ public final class Settings {
     };
   }
 
-  /** Whether a run has the network {@link Architecture#TINY}. */
+  /** Whether a run has the network {@link Architecture#TABULAR}. */
+static boolean isTabular(TrainingRun run) { return ImportedNetwork.isBuiltIn(run) && run.getArchitecture().getNetwork().equals(Architecture.TABULAR); }
+
+/** Whether a run has the network {@link Architecture#TINY}. */
   public static boolean isTiny(TrainingRun run) {
     return ImportedNetwork.isBuiltIn(run)
         && run.getArchitecture().getNetwork().equals(Architecture.TINY);
@@ -778,9 +767,7 @@ public final class Settings {
     if (run.getPrivacy() != null) {
       return TensorEncoding.INT64;
     }
-    if (RunDefinition.usesValidation(run)) {
-      return TensorEncoding.FLOAT32;
-    }
+    
     return run.getEncoding().getBits() == 8 && run.getPruning().getPolicy().equals("prunefl")
         ? TensorEncoding.UFLOAT8
         : run.getEncoding().getDelta();

@@ -1,9 +1,10 @@
 package io.coppice.run.validation;
 
+import java.util.EnumSet;
+import io.coppice.schemas.Validity;
+import java.util.Set;
 import io.coppice.common.Figures;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.validation.RoundControl.Validity;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundValidated;
 import java.util.ArrayList;
@@ -16,7 +17,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The validation scores of a run, and what they have changed. It has one for each round without
+ * The validation scores of a run. It has one for each round without
  * noise, and one at the end with noise. Used by one thread.
  */
 public final class ValidationCurve {
@@ -26,68 +27,58 @@ public final class ValidationCurve {
    */
   private static final double MIN_GAIN = 0.01;
 
-  /** Replaces {@link #MIN_GAIN} for an earlier model that is wider than the last one. */
-  private static final double MIN_GAIN_IF_WIDER = 0.03;
+  
 
   private final RunDefinition run;
 
-  /** By the round after which they apply. */
-  private final NavigableMap<Integer, RoundControl> controls = new TreeMap<>();
+  private final Set<Validity> validities = EnumSet.noneOf(Validity.class);
 
   /** By the round of their model. */
   private final NavigableMap<Integer, ValidationScore> scores = new TreeMap<>();
 
-  private boolean isProven;
+  private int newestRound = Integer.MIN_VALUE;
+private boolean isProven;
 
   public ValidationCurve(RunDefinition run) {
     this.run = run;
   }
 
-  /**
-   * Takes a mask of any run. Its sums are about the model that the round before it started from.
-   */
-  public void take(MaskPublished mask) {
-    if (run.usesValidation()) {
-      int round = mask.getEffectiveRound() - 1;
-      RoundControl control = RoundControl.of(run, mask);
-      controls.put(round, control);
-      control.sums().ifPresent(sums -> add(ValidationScore.of(run, round - 1, sums)));
-    }
-  }
+  /** Takes a score that the pruning service reports. Nothing proves it. */
+public void take(RoundValidated event) {
+if (run.holdsOut() && !isProven) { add(event); }
+}
 
-  /** Takes the score that the pruning service reports for a run with noise. Nothing proves it. */
-  public void take(RoundValidated event) {
-    if (run.hasDifferentialPrivacy() && run.holdsOut() && !isProven) {
-      add(new ValidationScore(event.getRound(), event.getError(), event.getStandardError(), 1));
-    }
-  }
+/**
+ * Replaces all reported scores by those of a verified replay.
+ *
+ * @param proven from the signed sums. If the replay ended before the first one, the reported scores stay
+ */
+public void prove(List<RoundValidated> proven) {
+if (run.holdsOut() && !proven.isEmpty()) {
+isProven = true;
+scores.clear();
+validities.clear();
+proven.forEach(this::add);
+}
+}
 
-  /**
-   * Replaces all reported scores of a run with noise by those of a verified replay.
-   *
-   * @param proven by round, from the signed sums. If the replay ended before the first one, the
-   *     reported scores stay, and stay marked
-   */
-  public void prove(Map<Integer, NoisyScore> proven) {
-    if (run.hasDifferentialPrivacy() && run.holdsOut() && !proven.isEmpty()) {
-      isProven = true;
-      scores.clear();
-      proven.forEach(
-          (round, score) ->
-              add(new ValidationScore(round, score.error(), score.standardError(), 1)));
-    }
-  }
+/** Whether the scores are only what the pruning service reports. */
+public boolean isReported() { return !isProven; }
 
-  /** Whether the scores are only what the pruning service reports. */
-  public boolean isReported() {
-    return run.hasDifferentialPrivacy() && !isProven;
-  }
+private void add(RoundValidated event) {
+int round = event.getRound();
+if (round < -1 || round > run.lastRound()) { return; }
+newestRound = Math.max(newestRound, round);
+validities.add(event.getValidity());
+if (event.getValidity() == Validity.VALID && Double.isFinite(event.getError() + event.getStandardError() + event.getGuessError())) {
+scores.put(round, new ValidationScore(round, event.getError(), event.getStandardError(), event.getGuessError()));
+}
+}
 
-  private void add(ValidationScore score) {
-    if (Double.isFinite(score.error() + score.standardError())) {
-      scores.put(score.round(), score);
-    }
-  }
+/** Whether the validation sums that agents send in a round have not been reported yet. */
+public boolean awaitsSumsOf(int round) {
+return run.validatesEachRound() && newestRound < round - 1;
+}
 
   /** The score of the model after a round; -1 for the initial model. */
   public Optional<ValidationScore> after(int round) {
@@ -106,42 +97,23 @@ public final class ValidationCurve {
     return scores.isEmpty() ? Optional.empty() : near(scores.lastKey());
   }
 
-  /** Neurons in each hidden layer after a round; empty unless the run is steered. */
-  public Optional<Integer> width(int round) {
-    return Optional.ofNullable(controls.floorEntry(round)).map(entry -> entry.getValue().width());
-  }
-
   /**
-   * The round whose model to use: the last, unless an earlier one is better. Only rounds that are
-   * also tested compete, so that the result has a test score. Empty if validation cannot choose.
-   */
-  public Optional<Integer> bestRound(int lastRound) {
-    // Just after a change of the width, the model is not the one that was validated or tested.
-    int last = isResized(lastRound) ? lastRound - 1 : lastRound;
-    return near(last)
-        .filter(_ -> run.usesValidation())
-        .map(
-            end ->
-                scores.subMap(0, last).values().stream()
-                    .filter(score -> run.isEvaluated(score.round()) && !isResized(score.round()))
-                    .filter(score -> end.error() - score.error() > minGain(score.round(), last))
-                    .min(Comparator.comparingDouble(ValidationScore::error))
-                    .map(ValidationScore::round)
-                    .orElse(last));
-  }
+ * The round whose model to use: the last, unless an earlier one under the same mask is better. Only rounds that are
+ * also tested compete, so that the result has a test score. Empty if validation cannot choose.
+ */
+public Optional<Integer> bestRound(int lastRound) {
+// Just after a new mask, the model is not the one that was validated or tested.
+int last = run.newMaskAfter(lastRound) ? lastRound - 1 : lastRound;
+if (!run.validatesEachRound()) { return Optional.empty(); }
+return near(last).map(end -> scores.subMap(0, last).values().stream()
+.filter(score -> run.isEvaluated(score.round()))
+.filter(score -> run.maskVersionIn(score.round()) == run.maskVersionIn(last + 1))
+.filter(score -> end.error() - score.error() > MIN_GAIN)
+.min(Comparator.comparingDouble(ValidationScore::error)).map(ValidationScore::round).orElse(last));
+}
 
-  private double minGain(int round, int last) {
-    return width(round).orElse(0) > width(last).orElse(0) ? MIN_GAIN_IF_WIDER : MIN_GAIN;
-  }
-
-  private boolean isResized(int round) {
-    return !width(round).equals(width(round - 1));
-  }
-
-  /** Whether the sums of any round were of this kind. */
-  public boolean has(Validity validity) {
-    return controls.values().stream().anyMatch(control -> control.validity() == validity);
-  }
+/** Whether the sums of any round were of this kind. */
+public boolean has(Validity validity) { return validities.contains(validity); }
 
   /** A score for people, such as {@code validation error 0.123}. */
   public String text(ValidationScore score) {
@@ -150,46 +122,11 @@ public final class ValidationCurve {
         + (run.hasDifferentialPrivacy()
             ? " ± " + Figures.decimals(2 * score.standardError(), 3)
             : "")
-        + (isReported() ? " (as reported)" : "");
+        + (isReported() && run.hasDifferentialPrivacy() ? " (as reported)" : "");
   }
 
-  /** All that {@link #changeAfter} has to say, oldest first. */
-  public List<String> changes() {
-    return controls.keySet().stream().flatMap(round -> changeAfter(round).stream()).toList();
-  }
-
-  /** What changed after a round, and why, as a sentence. */
-  public Optional<String> changeAfter(int round) {
-    RoundControl before = controls.get(round - 1);
-    RoundControl now = controls.get(round);
-    if (before == null || now == null) {
-      return Optional.empty();
-    }
-    if (now.validity() == Validity.TOO_FEW && before.validity() != Validity.TOO_FEW) {
-      return Optional.of(
-          "A partner has too few people to set 50 aside for validation, so the run keeps its width of %d and a fixed schedule."
-              .formatted(now.width()));
-    }
-    List<String> changes = new ArrayList<>();
-    if (now.width() != before.width()) {
-      double lead =
-          Stream.of(before, now)
-              .flatMap(one -> one.sums().stream())
-              .mapToDouble(ValidationSums::lead)
-              .average()
-              .orElse(0);
-      changes.add(
-          now.width() > before.width()
-              ? "the network grew from %d to %d neurons per layer, because the validation error still falls, and is %s higher with half of them"
-                  .formatted(before.width(), now.width(), Figures.decimals(lead, 3))
-              : "the network shrank from %d to %d neurons per layer, because half of them validate as well"
-                  .formatted(before.width(), now.width()));
-    }
-    if (now.rate() < before.rate() && now.rate() > 0) {
-      changes.add("the learning rate was halved, because the validation error did not fall");
-    }
-    return changes.isEmpty()
-        ? Optional.empty()
-        : Optional.of("After round %d, %s.".formatted(round, String.join("; ", changes)));
-  }
+  /** Why rounds lack a score, as a sentence; empty unless a partner has abstained. */
+public Optional<String> abstention() {
+return has(Validity.TOO_FEW) ? Optional.of("A partner has too few people to set 50 aside, so the model is not validated.") : Optional.empty();
+}
 }

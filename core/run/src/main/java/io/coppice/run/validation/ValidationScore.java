@@ -17,18 +17,6 @@ public record ValidationScore(int round, double error, double standardError, dou
   /** Smaller differences are of no interest, however certain they are. */
   private static final double TOLERANCE = 0.03;
 
-  static ValidationScore of(RunDefinition run, int round, ValidationSums sums) {
-    // By default, a round takes each row at most twice, and a tenth of them is held out.
-    int each = Math.clamp(run.samplesPerRound() / 20, AgentData.MIN_VALIDATED, 250);
-    // Most people have almost no error, and a few a large one. So the variance is about twice the
-    // mean.
-    double people = (double) each * sums.agents();
-    return new ValidationScore(
-        round,
-        sums.relativeError(),
-        Math.sqrt(2 * sums.relativeError() / people),
-        sums.guessError());
-  }
 
   /** The error in a unit that is the same in all runs of a series. */
   public double absoluteError() {

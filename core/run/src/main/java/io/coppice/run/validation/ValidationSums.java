@@ -1,5 +1,10 @@
 package io.coppice.run.validation;
 
+import io.coppice.run.AgentData;
+import io.coppice.schemas.Validity;
+import java.util.Arrays;
+import io.coppice.schemas.RoundValidated;
+import io.coppice.run.RunDefinition;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
@@ -9,13 +14,12 @@ import java.util.stream.IntStream;
  * agent's people, and then over the agents, from 0 to {@link #CAP}.
  *
  * @param agents how many have added theirs
- * @param halfError with only the first half of the neurons
  * @param guessError of always answering the mean, or the shares of the classes
  */
-public record ValidationSums(int agents, double error, double halfError, double guessError) {
+public record ValidationSums(int agents, double error, double guessError) {
 
-  /** Values in an upload: 1, the three errors, and 0 unless the agent abstains. */
-  public static final int LENGTH = 5;
+  /** Values in an upload: 1, the two errors, and 0 unless the agent abstains. */
+  public static final int LENGTH = 4;
 
   /** The largest error of one person: a number that is off by three standard deviations. */
   public static final double CAP = 9;
@@ -27,8 +31,8 @@ public record ValidationSums(int agents, double error, double halfError, double 
   private static final int PAD_STEPS = 1 << 24;
 
   /** What an agent adds to the secure sum. */
-  public static float[] upload(double error, double halfError, double guessError) {
-    return new float[] {1, rounded(error), rounded(halfError), rounded(guessError), 0};
+  public static float[] upload(double error, double guessError) {
+    return new float[] {1, rounded(error), rounded(guessError), 0};
   }
 
   private static float rounded(double error) {
@@ -60,28 +64,36 @@ public record ValidationSums(int agents, double error, double halfError, double 
         agents >= 1
             && agents == (int) agents
             && sum[LENGTH - 1] == 0
-            && sum[3] > 0
-            && IntStream.rangeClosed(1, 3).allMatch(i -> sum[i] >= 0 && sum[i] <= CAP * agents);
+            && sum[2] > 0
+            && IntStream.rangeClosed(1, 2).allMatch(i -> sum[i] >= 0 && sum[i] <= CAP * agents);
     return isPossible
         ? Optional.of(
-            new ValidationSums((int) agents, sum[1] / agents, sum[2] / agents, sum[3] / agents))
+            new ValidationSums((int) agents, sum[1] / agents, sum[2] / agents))
         : Optional.empty();
   }
 
-  /**
-   * Whether the same agents and rows seem to be behind both, so that their errors are comparable.
-   */
-  public boolean hasRowsOf(ValidationSums other) {
-    return agents == other.agents && guessError == other.guessError;
-  }
 
   /** The error on a scale where 0 is perfect, and 1 is guessing. */
   public double relativeError() {
     return error / guessError;
   }
 
-  /** By how much the second half of the neurons lowers the {@link #relativeError}. */
-  public double lead() {
-    return (halfError - error) / guessError;
-  }
+
+/**
+ * Scores the model that a round started from.
+ *
+ * @param upload the sum of that round's uploads, which ends with the validation sums
+ */
+public static RoundValidated score(RunDefinition run, int round, float[] upload) {
+float[] sum = Arrays.copyOfRange(upload, upload.length - LENGTH, upload.length);
+Optional<ValidationSums> sums = of(sum);
+if (sums.isEmpty() || (run.isPrivate() && sums.get().agents > run.definition().getTrustedKeys().size())) {
+return new RoundValidated(round - 1, 0.0, 0.0, 1.0, hasAbstention(sum) ? Validity.TOO_FEW : Validity.IMPOSSIBLE);
+}
+// By default, a round takes each row at most twice, and a tenth of them is held out.
+double people = (double) sums.get().agents * Math.clamp(run.samplesPerRound() / 20, AgentData.MIN_VALIDATED, 250);
+double error = sums.get().relativeError();
+// Most people have almost no error, and a few a large one. So the variance is twice the mean.
+return new RoundValidated(round - 1, error, Math.sqrt(2 * error / people), sums.get().guessError, Validity.VALID);
+}
 }

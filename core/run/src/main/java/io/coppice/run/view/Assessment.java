@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.schemas.Validity;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
@@ -10,7 +11,6 @@ import io.coppice.data.image.Images;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.PruningPolicy;
@@ -106,7 +106,7 @@ public record Assessment(Level level, String text) {
       return ofNoisyValidation(run, isTested);
     }
     ValidationCurve curve = run.validation();
-    if (curve.has(RoundControl.Validity.IMPOSSIBLE)) {
+    if (curve.has(Validity.IMPOSSIBLE)) {
       return Optional.of(
           new Assessment(
               Level.DOUBTFUL,
@@ -116,7 +116,7 @@ public record Assessment(Level level, String text) {
     int round = run.bestTrainedRound().map(RoundProgress::round).orElse(run.lastClosedRound());
     boolean wasValidated =
         curve.newest().isPresent() || run.run().definition().getEarlierError() != null;
-    if (run.run().usesValidation() && curve.near(round).isEmpty() && wasValidated) {
+    if (run.run().validatesEachRound() && curve.near(round).isEmpty() && wasValidated) {
       // Abstaining at the end must not undo the bad scores before.
       return curve
           .newest()
@@ -263,19 +263,7 @@ public record Assessment(Level level, String text) {
   }
 
   private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
-    if (run.run().usesValidation()) {
-      return run.bestLargerVerdict()
-          .filter(
-              wider ->
-                  wider.evaluated().getDensity() > best.evaluated().getDensity()
-                      && best.scoresClearlyBelow(wider))
-          .map(
-              wider ->
-                  "The test data favour the wider network of round "
-                      + wider.round()
-                      + fall(wider, best)
-                      + remedy(run.run()));
-    }
+    
     RoundProgress round = run.bestSmallRound().orElseThrow();
     MetricsSummary small = round.verdict().orElseThrow();
     Optional<MetricsSummary> larger = run.bestLargerVerdict();
@@ -284,7 +272,7 @@ public record Assessment(Level level, String text) {
     }
     if (larger.filter(small::scoresClearlyBelow).isPresent()) {
       String kept =
-          best.round() == small.round()
+          best.round() == small.round() || run.isChosenByValidation()
               ? ""
               : " The best model is therefore the larger one %s."
                   .formatted(

@@ -64,9 +64,7 @@ public record PruningSavings(List<Row> rows, String note) {
    */
   public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
     List<Row> rows = new ArrayList<>();
-    // A steered network may also grow, so it has no unpruned size to compare with.
-    if (!view.run().usesValidation()
-        && !summed(view).isEmpty()
+    if (!summed(view).isEmpty()
         && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));
       model.ifPresent(pruned -> rows.addAll(size(pruned)));
@@ -96,7 +94,7 @@ public record PruningSavings(List<Row> rows, String note) {
       int number = round.round();
       long values = bytes(run.encoding(ShardKind.DELTA), values(run, number, view.maskIn(number)));
       long importance =
-          run.uploadsIn(number)
+          run.uploadsImportanceIn(number)
               ? bytes(run.encoding(ShardKind.IMPORTANCE), run.layout().size())
               : 0;
       // Agents report their bytes, so the rest are signatures and keys.

@@ -37,7 +37,7 @@ public final class RunJson {
       node.put(assessment.isWarning() ? "warning" : "note", assessment.text());
       node.putArray("diagnostics").add(assessment.diagnostic().orElseThrow().toJson());
     }
-    run.validation().width(run.lastClosedRound()).ifPresent(width -> node.put("width", width));
+    
     run.validation()
         .newest()
         .ifPresent(
@@ -46,8 +46,8 @@ public final class RunJson {
                     .put("round", score.round())
                     .put("error", score.error())
                     .put("text", run.validation().text(score)));
-    if (run.run().usesValidation()) {
-      run.validation().changes().forEach(node.putArray("decisions")::add);
+    if (run.run().validatesEachRound()) {
+      node.put("validatesEachRound", true);
     }
     run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));
     run.firstVerdict()
@@ -158,7 +158,7 @@ public final class RunJson {
     run.validation()
         .after(round.round())
         .ifPresent(score -> node.put("validationError", score.error()));
-    run.validation().width(round.round()).ifPresent(width -> node.put("width", width));
+    
     return node.put("density", round.mask().density())
         .put("activeParameters", round.mask().activeParameters())
         .put("bytesUp", round.bytesUp())

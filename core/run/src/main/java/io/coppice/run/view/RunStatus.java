@@ -86,11 +86,7 @@ public record RunStatus(
 
   private static String training(RunView run) {
     int round = run.newestRound().orElseThrow().getRound();
-    if (run.run().usesValidation()
-        && run.lastClosedRound() == run.lastRound()
-        && run.round(run.lastRound()).isEmpty()) {
-      return "waits for the pruning service to read its last validation";
-    }
+    
     if (run.isUnblinding()) {
       return "waits for its keepers to unblind round " + round;
     }

@@ -347,7 +347,7 @@ public final class RunView implements AutoCloseable {
     masks.put(mask.getEffectiveRound(), MaskSize.of(run, mask));
     newestCut = cutsToBudget() ? mask : null;
     cost = run.cost(mask);
-    validation.take(mask);
+    
   }
 
   private void takeMetric(Object observed, long at) {
@@ -412,7 +412,7 @@ public final class RunView implements AutoCloseable {
     if (finished == null || last < 0 || !run.algorithm().trainsNetwork()) {
       return finished != null;
     }
-    return rounds.get(last).evaluated != null
+    return rounds.get(last).evaluated != null && !validation.awaitsSumsOf(last)
         && (!run.newMaskAfter(last) || masks.containsKey(last + 1));
   }
 
@@ -427,8 +427,7 @@ public final class RunView implements AutoCloseable {
     RunView view = this;
     while (finished != null
         && !isArchived()
-        && expectsVerdict()
-        && !view.isComplete()
+        && (expectsVerdict() ? !view.isComplete() : view.awaitsValidation())
         && Duration.between(finished.getFinishedAt(), Instant.now()).abs().toMinutes() < 1) {
       Thread.sleep(Duration.ofSeconds(1));
       view = of(log, run);
@@ -529,16 +528,19 @@ public final class RunView implements AutoCloseable {
   }
 
   /** The size of a model for people, such as {@code width 32} or {@code density 0.2500}. */
-  public String sizeAfter(int round, double density) {
-    return validation
-        .width(round)
-        .map(width -> "width " + width)
-        .orElse("density " + Figures.decimals(density, 4));
-  }
+  public String size(double density) {
+Integer width = run.definition().getArchitecture().getWidth();
+return width != null && density == 1 ? "width " + width : "density " + Figures.decimals(density, 4);
+}
+
+/** Whether the pruning service has yet to report the validation sums of the newest closed round. */
+public boolean awaitsValidation() {
+return lastClosedRound() >= 0 && validation.awaitsSumsOf(lastClosedRound());
+}
 
   /** What the partners' validation says about the result, as a sentence. */
   public Optional<String> validatedResult() {
-    return (run.usesValidation() ? validation.near(resultRound()) : validation.newest())
+    return (run.validatesEachRound() ? validation.near(resultRound()) : validation.newest())
         .map(
             score ->
                 "On rows that the partners held out: %s after round %d, where 0 is perfect and 1 is guessing."
@@ -782,7 +784,7 @@ public final class RunView implements AutoCloseable {
   Optional<MetricsSummary> comparableStart() {
     return firstVerdict()
         .filter(_ -> run.firstRound() == 0 && masks.containsKey(0))
-        .filter(_ -> isSmall(masks.get(0)) || cutsAgain() || run.usesValidation());
+        .filter(_ -> isSmall(masks.get(0)) || cutsAgain());
   }
 
   /** Its first model never answers them, which older test data do not show. */

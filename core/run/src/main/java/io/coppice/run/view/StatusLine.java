@@ -41,9 +41,9 @@ public record StatusLine(String label, String text) {
     run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
     run.mask()
         .filter(_ -> run.run().algorithm().trainsNetwork())
-        .ifPresent(mask -> lines.add(size(run, mask)));
+        .ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
     ValidationCurve curve = run.validation();
-    curve.changes().forEach(change -> lines.add(new StatusLine("decided", change)));
+    curve.abstention().ifPresent(why -> lines.add(new StatusLine("validated", why)));
     curve
         .newest()
         .ifPresent(
@@ -59,17 +59,6 @@ public record StatusLine(String label, String text) {
     return lines;
   }
 
-  private static StatusLine size(RunView run, MaskSize mask) {
-    return run.validation()
-        .width(mask.effectiveRound())
-        .map(
-            width ->
-                new StatusLine(
-                    "width",
-                    "%d neurons per layer, %s parameters"
-                        .formatted(width, count(mask.activeParameters()))))
-        .orElseGet(() -> new StatusLine("mask", text(mask)));
-  }
 
   private static String text(MaskSize mask) {
     return "density %s, %s of %s parameters active, since %s"

@@ -1,5 +1,6 @@
 package io.coppice.page.live;
 
+import io.coppice.schemas.RoundValidated;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -208,7 +209,10 @@ final class LiveRun {
           change(evaluated.getRound());
         }
       }
-      case AgentRound report -> {
+      case RoundValidated validated -> {
+if (validated.getRound() >= 0 && validated.getRound() <= run().lastRound()) { change(validated.getRound()); }
+}
+case AgentRound report -> {
         Integer agent = numbers.get(report.getAgentId());
         Round round = change(report.getRound());
         round.reportedAt = Math.max(round.reportedAt, at);
@@ -248,9 +252,7 @@ final class LiveRun {
     if (before >= run().firstRound()) {
       change(before).decidedAt = entry.timestamp();
     }
-    if (run().usesValidation() && before > 0) {
-      change(before - 1); // the mask has the validation of its model
-    }
+    
     if (mask.getCost() != null) {
       rounds.keySet().forEach(this::change); // the estimates of the rounds have changed
     }

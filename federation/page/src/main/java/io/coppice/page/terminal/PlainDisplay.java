@@ -30,6 +30,7 @@ public final class PlainDisplay implements RunDisplay {
   private final Duration patience;
   private long printed = System.nanoTime();
   private boolean printedStart;
+private boolean printedAbstention;
   private int printedRound = -1;
   private int printedChanges = -1;
   private String printedStatus = "";
@@ -58,10 +59,14 @@ public final class PlainDisplay implements RunDisplay {
       if (!show(view, r)) {
         break;
       }
-      view.validation().changeAfter(r).ifPresent(change -> say("%s", change));
+      
       printedRound = r;
     }
-    showStop(view);
+    if (!printedAbstention && view.validation().abstention().isPresent()) {
+printedAbstention = true;
+say("%s", view.validation().abstention().get());
+}
+showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
       showStatus(view);
     }
@@ -71,19 +76,19 @@ public final class PlainDisplay implements RunDisplay {
   private boolean show(RunView view, int number) {
     Optional<RoundProgress> round = view.round(number);
     if (!view.run().isEvaluated(number) && number != view.lastRound()) {
-      return round.isPresent() || !view.run().usesValidation();
+      return true;
     }
     boolean isTested = round.flatMap(RoundProgress::verdict).isPresent();
-    if (!view.run().usesValidation()) {
+    if (!view.run().validatesEachRound()) {
       round.filter(_ -> isTested).ifPresent(tested -> print(view, tested));
       return isTested || hasLaterTest(view, number);
     }
     // The next round validates the model. Whether the operator has test data only shows with time.
-    boolean isDecided = view.round(Math.min(number + 1, view.lastRound())).isPresent();
+    boolean awaitsScore = view.validation().awaitsSumsOf(Math.min(number + 1, view.lastRound()));
     boolean hasNoTests =
         view.newestVerdict().isEmpty()
             && (view.finished().isPresent() || view.lastClosedRound() > number + ROUNDS_TO_TEST);
-    if (round.isEmpty() || !isDecided || !(isTested || hasNoTests || hasLaterTest(view, number))) {
+    if (round.isEmpty() || awaitsScore || !(isTested || hasNoTests || hasLaterTest(view, number))) {
       return false;
     }
     if (isTested || view.validation().after(number).isPresent()) {
@@ -144,7 +149,7 @@ public final class PlainDisplay implements RunDisplay {
                 round.verdict().map(MetricsSummary::toString).stream(),
                 view.validation().after(round.round()).map(view.validation()::text).stream())
             .collect(Collectors.joining(", ")),
-        view.sizeAfter(round.round(), round.mask().density()),
+        view.size(round.mask().density()),
         decimals(TimeLeft.recentSecondsPerRound(view), 2),
         left.isPresent() && left.getAsDouble() > 0
             ? ", " + clock(left.getAsDouble()) + " left"

@@ -26,7 +26,7 @@ export function ruler(status, run, moment) {
         <svg aria-hidden="true">
           <rect class="rest" width="100%" height="3" y="14" rx="1.5"></rect>
           <rect class="done" width=${place(moment.newest)} height="3" y="14" rx="1.5"></rect>
-          ${moment.masks.filter((mask, i, all) => !status.width || mask.density !== all[i - 1]?.density).map((mask) => {
+          ${moment.masks.map((mask) => {
             const x = place(Math.max(first, mask.effectiveRound - 1));
             return svg`<line x1=${x} x2=${x} y1="3" y2="10"></line>`;
           })}

@@ -31,8 +31,8 @@ export function runView(live, redraw) {
   return html`
     <main class="run">
       ${hero(live, status, run, moment, redraw)}
-      ${moment.hasBegun && trains(status) ? html`${curves(status, moment)} ${decisions(status)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
-      ${status.state === 'finished' && status.density < 1 && !status.width ? savings(result(id, 'savings', redraw)) : nothing}
+      ${moment.hasBegun && trains(status) ? html`${curves(status, moment)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
+      ${status.state === 'finished' && status.density < 1 ? savings(result(id, 'savings', redraw)) : nothing}
       ${people(run, moment)} ${versions(status)}
       ${moment.hasBegun ? timeline(moment) : nothing}
       ${run.ledger.length > 0 ? ledger(run) : nothing}
@@ -128,7 +128,7 @@ function stool(status, run, moment, redraw) {
           paces: paces(run, moment),
         }}
       ></coppice-stool>
-      <figcaption>${moment.mask ? legend(status, moment) : nothing}</figcaption>
+      <figcaption>${moment.mask ? legend(moment) : nothing}</figcaption>
     </figure>
   `;
 }
@@ -149,7 +149,7 @@ function stateText(live, status) {
 
 /** With noise, a run has only one score, at its end. */
 const validationText = (status, round) =>
-  status.width && round?.validationError != null ? `validation error ${decimals(round.validationError, 3)}` : status.validation.text;
+  status.validatesEachRound && round?.validationError != null ? `validation error ${decimals(round.validationError, 3)}` : status.validation.text;
 
 function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
   if (status.state === 'defined') return 'Waiting for an aggregator';
@@ -165,7 +165,6 @@ function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
   if (!evaluated && status.validation) return sentenceCase(validationText(status, round));
   if (!evaluated) return hasBegun ? 'No model has been tested yet.' : 'The first round is being trained.';
   const score = evaluated.score == null ? `Loss ${decimals(evaluated.loss, 3)}` : judged(status.scoreName, evaluated.score);
-  if (round?.width) return html`${score} with <em>${round.width}</em> neurons per layer`;
   if (!prunes(status)) return score;
   return mask.density === 1
     ? html`${score} with <em>all</em> weights`
@@ -178,7 +177,7 @@ function sentence(live, status, { hasBegun, number, pinned }) {
     return `Then ${count(status.expectedAgents, 'agent')} will train the ${status.network} network for ${count(status.rounds, 'round')}.`;
   }
   const after = !hasBegun || number < 0 ? '' : ` These results are from round ${number}.`;
-  const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels', width: 'Validation decides its width' };
+  const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels' };
   const policy = policies[status.policy] ?? `The policy ${status.policy} decides which weights are pruned`;
   const isMoving = live.connected && !standsStill(status, live.now());
   const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
@@ -192,7 +191,7 @@ function numbers(status, { round, evaluated, mask }) {
     <dl class="numbers">
       ${answers(status, evaluated).map(([name, value]) => one(name, value))} ${one('test loss', decimals(evaluated?.loss, 3))}
       ${status.validation ? one('validation error; guessing has 1', validationText(status, round).replace('validation error ', '')) : nothing}
-      ${status.width ? one('neurons per layer', round?.width ?? status.width) : prunes(status) ? one('density', percent(mask?.density, 2)) : nothing}
+      ${prunes(status) ? one('density', percent(mask?.density, 2)) : nothing}
       ${one('uploaded in this round', round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
       ${one('round time', round?.seconds === undefined ? '–' : `${decimals(round.seconds, 2)}\u00a0s`)}
     </dl>
@@ -256,12 +255,12 @@ export function waitingText({ round, openedAt, missing, missingAgents, unblindin
   );
 }
 
-function legend({ width }, { mask, before }) {
+function legend({ mask, before }) {
   const number = (one) => (one === undefined ? '' : count(one));
   return html`
     <span><i class="key wood"></i> active weight</span>
-    <span><i class="key pruned"></i> ${width ? 'unused' : 'pruned'}</span>
-    ${before && !width
+    <span><i class="key pruned"></i> pruned</span>
+    ${before
       ? html`
           <span><i class="key removed"></i> ${number(mask.removed)} removed</span>
           <span><i class="key regrown"></i> ${number(mask.regrown)} regrown</span>
@@ -315,7 +314,7 @@ function curves(status, moment) {
       </figure>
     `;
   };
-  const isValidated = status.width && status.validation;
+  const isValidated = status.validatesEachRound && status.validation;
   const isTested = !isValidated || moment.closed.some((round) => round.loss != null);
   return html`
     <section>
@@ -327,22 +326,10 @@ function curves(status, moment) {
         ${isTested ? curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', ticks(status.scoreName)) : nothing}
         ${isTested ? curve('Loss', 'loss', '--bark', (loss) => decimals(loss, 2)) : nothing}
         ${isValidated ? curve('Validation error at the partners', 'validationError', '--leaf', (error) => decimals(error, 2)) : nothing}
-        ${isValidated ? curve('Neurons per layer', 'width', '--bark', (width) => decimals(width, 0)) : nothing}
       </div>
       ${marks.length === 0 ? nothing : html`<p class="noise">Dashed lines mark outages of partners:</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MAX_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
       ${moment.pinned ? nothing : recall(status)}
       ${table(status, moment.closed)}
-    </section>
-  `;
-}
-
-/** When width and learning rate changed, and why. */
-function decisions({ decisions: texts = [] }) {
-  if (texts.length === 0) return nothing;
-  return html`
-    <section>
-      <h2>What validation decided</h2>
-      <ul class="noise">${texts.map((text) => html`<li>${text}</li>`)}</ul>
     </section>
   `;
 }
@@ -368,14 +355,14 @@ function table(status, rounds) {
           <div class="wide" tabindex="0" role="region" aria-label="All rounds">
             <table>
               <thead>
-                <tr><th>round</th><th>${status.scoreName ?? 'accuracy'}</th><th>loss</th>${status.width ? html`<th>validation error</th><th>width</th>` : nothing}<th>density</th><th>updates</th><th>sent</th><th>received</th><th>seconds</th></tr>
+                <tr><th>round</th><th>${status.scoreName ?? 'accuracy'}</th><th>loss</th>${status.validatesEachRound ? html`<th>validation error</th>` : nothing}<th>density</th><th>updates</th><th>sent</th><th>received</th><th>seconds</th></tr>
               </thead>
               <tbody>
                 ${rounds.map(
                   (round) => html`
                     <tr>
                       <th>${round.round}</th><td>${scoreText(status.scoreName, round.score, 2)}</td><td>${decimals(round.loss, 4)}</td>
-                      ${status.width ? html`<td>${decimals(round.validationError, 3)}</td><td>${round.width}</td>` : nothing}
+                      ${status.validatesEachRound ? html`<td>${decimals(round.validationError, 3)}</td>` : nothing}
                       <td>${percent(round.density, 2)}</td><td>${round.contributors}</td><td>${bytes(round.bytesUp)}</td>
                       <td>${bytes(round.bytesDown)}</td><td>${decimals(round.seconds, 2)}</td>
                     </tr>

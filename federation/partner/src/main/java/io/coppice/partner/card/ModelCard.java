@@ -127,7 +127,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     card.note(DeviceBudget.of(run.definition()));
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
-    view.validation().width(model.round()).ifPresent(width -> json.put("width", width));
+    Integer width = run.definition().getArchitecture().getWidth();
+if (width != null && model.mask().density() == 1) { json.put("width", width); }
     view.validation()
         .near(model.round())
         .filter(score -> score.round() == model.round() || verdict.isPresent())

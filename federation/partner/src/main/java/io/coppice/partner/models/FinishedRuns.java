@@ -127,6 +127,11 @@ final class FinishedRuns {
   /** Returns false if it should be tried again. */
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     RunDefinition run = view.run();
+    try {
+if (run.validatesEachRound() && provenance.isKeeper(run)) {
+// Forged scores could otherwise choose a bad round, or hide a regression.
+view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
+}
     int round = chooseRound(view);
     DeviceBudget budget = DeviceBudget.of(run.definition());
     // The model that a run began with must not return after its owner has gone back from it,
@@ -141,7 +146,6 @@ final class FinishedRuns {
       warnIfTooLarge(series, budget);
       return true;
     }
-    try {
       handOver(view, round, series, taker);
       warnIfTooLarge(series, budget);
     } catch (Violation e) {
@@ -204,7 +208,7 @@ final class FinishedRuns {
     boolean isLastDispensable =
         last > 0
             && run.algorithm().predictsAfter(run, last - 1)
-            && (run.usesValidation() || !run.newMaskAfter(last));
+            && !run.newMaskAfter(last);
     return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
   }
 
@@ -212,7 +216,7 @@ final class FinishedRuns {
       throws IOException, InterruptedException {
     RunDefinition run = view.run();
     Lineage.Replay replay = provenance.replay(run, round);
-    view.validation().prove(replay.scores());
+    if (run.hasDifferentialPrivacy()) { view.validation().prove(replay.scores()); }
     if (assess(view) == Assessment.Level.USELESS) {
       sayNoGain(run);
       return;

@@ -15,7 +15,6 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;

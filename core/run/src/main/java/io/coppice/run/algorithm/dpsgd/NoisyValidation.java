@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.NoisyScore;
+import io.coppice.schemas.Validity;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import java.util.Optional;
@@ -40,7 +41,7 @@ final class NoisyValidation {
    * Empty before the first sum that is not void. The standard error is that of a ratio, by the
    * delta method.
    */
-  Optional<NoisyScore> score() {
+  Optional<RoundValidated> score(int round) {
     if (variance == 0) {
       return Optional.empty();
     }
@@ -49,6 +50,6 @@ final class NoisyValidation {
     // All rounds have the same records. A value from 0 to 1 has a variance of at most its mean.
     double sampling = rounds * ofRecord * baseline * error;
     return Optional.of(
-        new NoisyScore(error, Math.sqrt(variance * (1 + error * error) + sampling) / baseline));
+        new RoundValidated(round, error, Math.sqrt(variance * (1 + error * error) + sampling) / baseline, 1.0, Validity.VALID));
   }
 }

@@ -1,7 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.schemas.RoundValidated;
 import io.coppice.engine.model.Mask;
-import io.coppice.run.NoisyScore;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
@@ -86,8 +86,8 @@ final class NormalisedSteps implements ServerStep {
   }
 
   @Override
-  public Optional<NoisyScore> noisyScore() {
-    return validation.score();
+  public Optional<RoundValidated> validation(int round) {
+    return validation.score(round);
   }
 
   @Override

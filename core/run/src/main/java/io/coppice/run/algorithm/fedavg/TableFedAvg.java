@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.engine.nn.Architecture;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -12,10 +13,8 @@ import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
-import io.coppice.run.policy.WidthPolicy;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.PruningPolicy;
@@ -27,12 +26,15 @@ import java.util.List;
 
 /**
  * Federated averaging for tables, with large but clipped steps. In each round, agents also sum the
- * model's errors on rows that they hold out. Those decide the width, the learning rate and the end.
+ * model's errors on rows that they hold out. These sums choose the best round.
  */
 public final class TableFedAvg extends NetworkAlgorithm {
 
   /** Largest change of a parameter in a round / learning rate. Clipped gradients need little. */
   private static final double RANGE = 4;
+
+/** The largest default learning rate. */
+public static final double MAX_LEARNING_RATE = 0.5;
 
   @Override
   public String name() {
@@ -47,9 +49,9 @@ public final class TableFedAvg extends NetworkAlgorithm {
   @Override
   public List<Choice<?>> defaults() {
     return List.of(
-        new Choice<>(Settings.NETWORK, RoundControl.NETWORK, "its width can change"),
-        new Choice<>(
-            Settings.POLICY, WidthPolicy.NAME, "validation decides how many neurons are needed"));
+        new Choice<>(Settings.NETWORK, Architecture.TABULAR, "the data are a table"),
+new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "the network is small already"),
+new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
   }
 
   @Override
@@ -58,8 +60,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
         Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
         Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
         Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
-        Settings.WIDEST.otherwise(_ -> RoundControl.MAX_WIDTH),
-        Settings.WIDTH.otherwise(run -> Math.min(64, run.getPruning().getMaxWidth())),
+        
         Settings.BITS.otherwise(FedAvg::bits),
         Settings.IMPORTANCE_ENCODING.otherwise(
             run -> run.getPrivacy() == null ? TensorEncoding.FLOAT32 : TensorEncoding.INT64));
@@ -68,7 +69,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   /** The largest learning rate that a private run allows for its batch. */
   private static double learningRate(TrainingRun run) {
     return Math.min(
-        DataSettings.hasTarget(run) ? 0.1 : RoundControl.MAX_LEARNING_RATE,
+        DataSettings.hasTarget(run) ? 0.1 : MAX_LEARNING_RATE,
         run.getTraining().getBatchSize() / 100.0);
   }
 
@@ -76,29 +77,17 @@ public final class TableFedAvg extends NetworkAlgorithm {
   public void check(RunDefinition run, Problems problems) {
     super.check(run, problems);
     TrainingRun definition = run.definition();
-    PruningPolicy pruning = definition.getPruning();
+    
     problems.expect(
         ImportedNetwork.isBuiltIn(definition)
-            && definition.getArchitecture().getNetwork().equals(RoundControl.NETWORK)
+            && definition.getArchitecture().getNetwork().equals(Architecture.TABULAR)
             && !run.dataSpec().columns().isEmpty(),
         Settings.NETWORK,
         "Algorithm %s needs a table and the network %s; use fedavg for others.",
         name(),
-        RoundControl.NETWORK);
+        Architecture.TABULAR);
     problems.expect(
-        List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING).contains(pruning.getPolicy())
-            && definition.getInitialPruning() == null,
-        Settings.POLICY,
-        "Algorithm %s needs pruning.policy width or none, without pruning.initial; use fedavg for others.",
-        name());
-    problems.expect(
-        pruning.getWidth() != null
-            && pruning.getMaxWidth() != null
-            && pruning.getWidth() <= pruning.getMaxWidth(),
-        Settings.WIDTH,
-        "pruning.width is %s; it must be at most %s to fit the budget.",
-        pruning.getWidth(),
-        pruning.getMaxWidth());
+        definition.getInitialPruning() == null, Settings.INITIAL_PRUNING, "Algorithm %s has no initial pruning; leave pruning.initial out, or set algorithm=fedavg.", name());
     problems.expect(
         definition.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         Settings.EVALUATION_MODE,
@@ -110,7 +99,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
         "Algorithm %s compares the validation of all agents from round to round; leave agents.participants out, or set algorithm=fedavg.",
         name());
     problems.expect(
-        run.fleetQuantile().isEmpty(),
+        run.fleetQuantile().isEmpty() || !run.prunesNothing(),
         Settings.COST,
         "Algorithm %s does not use measured costs; leave cost out, or use --pruning prunefl.",
         name());
@@ -135,7 +124,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   }
 
   @Override
-  public int uploadValues(RunDefinition run) {
+  public int validationValues() {
     return ValidationSums.LENGTH;
   }
 

@@ -1,10 +1,11 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.learning.training.ClippedTrainer;
+import java.nio.FloatBuffer;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.learning.training.NestedTrainer;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
@@ -14,7 +15,6 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.validation.RoundControl;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.LocalTraining;
@@ -34,8 +34,10 @@ final class TableWork implements ClientWork {
   private final Optional<Dataset> heldOut;
   private final Device device;
 
-  /** For the width of the last round; null before the first. */
-  private NestedTrainer trainer;
+  private final ClippedTrainer trainer;
+
+/** The importance since the last upload, for all parameters in layout order. */
+private final float[] importance;
 
   TableWork(RunDefinition run, String agentId, AgentData data, Device device) {
     this.run = run;
@@ -44,6 +46,8 @@ final class TableWork implements ClientWork {
     this.train = data.train().cached();
     this.heldOut = data.holdOut().map(Dataset::cached);
     this.device = device;
+this.trainer = new ClippedTrainer(run.architecture(), run.loss(), training.getBatchSize());
+this.importance = new float[run.layout().size()];
   }
 
   @Override
@@ -53,55 +57,19 @@ final class TableWork implements ClientWork {
 
   @Override
   public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
-    RoundControl control = RoundControl.of(run, model.published());
-    if (control.rate() == 0) {
-      throw new RefusedException(
-          AbsenceReason.LOG,
-          "Run %s asks for another round, although its validation has ended it.",
-          run.id());
-    }
-    if (!model.mask().equals(UnitMasks.ofWidth(run.architecture().stack(), control.width()))) {
-      throw new RefusedException(
-          AbsenceReason.LOG,
-          "Mask %d of run %s has other neurons than the definition allows.",
-          model.maskVersion(),
-          run.id());
-    }
-    return Optional.of(device.compute(() -> update(model, control, turn)));
-  }
+    return Optional.of(device.compute(() -> update(model, turn)));
+}
 
-  private ClientUpdate update(RunModel model, RoundControl control, Turn turn) {
-    long start = System.nanoTime();
-    int round = model.nextRound();
-    if (trainer == null || trainer.width() != control.width()) {
-      trainer =
-          new NestedTrainer(
-              run.architecture(), run.loss(), control.width(), training.getBatchSize());
-    }
-    boolean isSizing =
-        RoundControl.maySize(run, round)
-            && heldOut.isPresent()
-            && control.validity() != RoundControl.Validity.TOO_FEW;
-    float[] errors =
-        heldOut
-            .map(rows -> validate(model.parameters(), rows, isSizing))
-            .orElseGet(() -> ValidationSums.abstention(SECRET));
-    LocalUpdate update =
-        trainer.train(
-            train,
-            samples(round),
-            model.parameters(),
-            control.rate() * run.learningRate(round),
-            isSizing,
-            () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
+private ClientUpdate update(RunModel model, Turn turn) {
+long start = System.nanoTime();
+int round = model.nextRound();
+float[] errors = heldOut.map(rows -> validate(model, rows)).orElseGet(() -> ValidationSums.abstention(SECRET));
+LocalUpdate update = trainer.train(train, samples(round), model.parameters(), model.mask(), run.learningRate(round),
+run.accumulatesImportance() || run.uploadsImportanceIn(round) ? importance : null, () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
     double seconds = ClientUpdate.secondsSince(start);
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
     double done = (double) update.steps() / training.getLocalSteps();
-    double decay =
-        done
-            * Math.min(
-                RunDefinition.MAX_DECAY,
-                run.weightDecay(round) * control.rate() * penalty(control));
+    double decay = done * run.weightDecay(round);
     return new ClientUpdate(
         round,
         model.maskVersion(),
@@ -109,27 +77,21 @@ final class TableWork implements ClientWork {
         update.meanLoss(),
         seconds,
         new Values.Mean(update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
-        Optional.of(errors).filter(_ -> run.uploadsIn(round)),
+        Optional.of(upload(round, errors)),
         Optional.empty());
   }
 
-  /**
-   * The factor on the weight decay. A stall suggests overfitting, so each one raises it, but only
-   * up to the ratio of noise to signal. Beyond that, the decay itself would raise the error, and
-   * cause the next stall.
-   */
-  private static double penalty(RoundControl control) {
-    double error = Math.min(0.99, control.sums().map(ValidationSums::relativeError).orElse(0.0));
-    return Math.min(1 / (control.rate() * control.rate()), Math.max(2, error / (1 - error)));
-  }
+  /** Puts any importance that is due before the validation errors. It then restarts from zero. */
+private float[] upload(int round, float[] errors) {
+if (!run.uploadsImportanceIn(round)) { return errors; }
+float[] upload = FloatBuffer.allocate(run.uploadValues(round)).put(importance).put(errors).array();
+Arrays.fill(importance, 0);
+return upload;
+}
 
-  /** The half's error is published only while a decision needs it. */
-  private float[] validate(float[] model, Dataset rows, boolean isSizing) {
-    double error = mean(trainer.errors(model, false, rows, ValidationSums.CAP));
-    CappedError capped = new CappedError(run.architecture(), run.loss(), ValidationSums.CAP);
-    return ValidationSums.upload(
-        error,
-        isSizing ? mean(trainer.errors(model, true, rows, ValidationSums.CAP)) : error,
+private float[] validate(RunModel model, Dataset rows) {
+CappedError capped = new CappedError(run.architecture(), run.loss(), ValidationSums.CAP);
+return ValidationSums.upload(mean(capped.of(model.parameters(), model.mask(), rows)),
         mean(capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), rows)));
   }
 
@@ -137,7 +99,7 @@ final class TableWork implements ClientWork {
     return Arrays.stream(errors).average().orElseThrow();
   }
 
-  /** In a private run they are secret, for the same reason as in {@link LocalWork}. */
+  /** Draws the round's rows. A private run draws them secretly, so that repeating it without this agent cannot reveal its update. */
   private int[] samples(int round) {
     long seed = run.isPrivate() ? SECRET.nextLong() : run.definition().getSeed();
     return new BatchSequence(train.size(), seed, agentId)
