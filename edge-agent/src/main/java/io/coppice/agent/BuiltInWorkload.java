@@ -65,7 +65,10 @@ final class BuiltInWorkload implements Workload {
   private AgentData fittingData(EventLog log, RunDefinition run, AgentIdentity agent)
       throws InterruptedException {
     try {
-      agent.consent().decideData(log, run, source.schemaFor(run), source::hasNewPeople).enforce();
+      agent
+          .consent()
+          .decideData(log, run, source.schemaFor(run), source::hasNewPeople, source::cohort)
+          .enforce();
       AgentData own =
           source.samplesFor(run).choosing(data -> agent.consent().withinBudgets(run, data));
       // The run's classes may leave out all but a few.

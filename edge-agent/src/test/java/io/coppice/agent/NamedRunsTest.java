@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
-import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;

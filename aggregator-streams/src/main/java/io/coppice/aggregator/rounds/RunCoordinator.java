@@ -201,9 +201,7 @@ final class RunCoordinator {
         }
       }
       case WAITING_FOR_MASK -> {
-        
-        if (mask.getVersion() == run.maskVersionIn(state.round() + 1)
-            ) {
+        if (mask.getVersion() == run.maskVersionIn(state.round() + 1)) {
           open(at);
         }
       }
@@ -216,7 +214,6 @@ final class RunCoordinator {
     }
     continueWithQuorum(at);
   }
-
 
   /** Starts the run, or drops the round, once a quorum has waited long enough for the others. */
   private void continueWithQuorum(long at) {

@@ -16,7 +16,6 @@ import io.coppice.console.model.ModelCommand;
 import io.coppice.console.model.PredictCommand;
 import io.coppice.console.model.ResultCommand;
 import io.coppice.console.run.RunCommand;
-import io.coppice.console.run.StatisticsCommand;
 import io.coppice.console.serve.BrokerCommand;
 import io.coppice.console.serve.PageCommand;
 import io.coppice.console.serve.RegistryCommand;
@@ -188,8 +187,7 @@ public final class Coppice implements Callable<Integer> {
                 PythonCommand.class)),
         new Role(
             "Operate a coalition",
-            List.of(
-                HostCommand.class, InviteCommand.class, RunCommand.class, StatisticsCommand.class)),
+            List.of(HostCommand.class, InviteCommand.class, RunCommand.class)),
         new Role(
             "Watch and audit", List.of(PageCommand.class, TailCommand.class, AuditCommand.class)),
         new Role(

@@ -1,7 +1,5 @@
 package io.coppice.audit;
 
-import io.coppice.schemas.RoundValidated;
-import java.util.List;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
@@ -19,8 +17,9 @@ import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Topic;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 
 /** Checks that a run starts from the model of the earlier run that it names. */

@@ -1,7 +1,5 @@
 package io.coppice.audit;
 
-import java.util.ArrayList;
-import io.coppice.schemas.RoundValidated;
 import io.coppice.audit.AggregateVerifier.Aggregates;
 import io.coppice.common.Diagnostic;
 import io.coppice.run.RunDefinition;
@@ -22,16 +20,17 @@ import io.coppice.schemas.Digests;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**

@@ -1,14 +1,13 @@
 package io.coppice.audit;
 
-import io.coppice.schemas.RoundValidated;
-import java.util.List;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunStopped;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 

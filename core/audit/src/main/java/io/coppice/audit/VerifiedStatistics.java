@@ -2,14 +2,12 @@ package io.coppice.audit;
 
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.TableStatistics;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.UnreadableLogException;
@@ -30,19 +28,16 @@ public final class VerifiedStatistics {
   private VerifiedStatistics() {}
 
   /**
+   * Verifies a run of histograms, and returns its result.
+   *
    * @throws UserError if the run lacks a round, is archived, does not verify, or has no result
    */
-  public static TableStatistics of(EventLog log, RunDefinition run) throws InterruptedException {
-    return read(log, run, last -> Statistics.read(run, SumAlgorithm.totals(run, last)));
-  }
-
-  /** Verifies a run of noisy histograms and returns its result. Fails as {@link #of} does. */
-  public static NoisyHistograms.Result histograms(EventLog log, RunDefinition run)
+  public static TableHistograms.Result histograms(EventLog log, RunDefinition run)
       throws InterruptedException {
     return read(log, run, last -> Histograms.read(run, SumAlgorithm.totals(run, last)));
   }
 
-  /** The preprocessing that a run of any algorithm has found. Fails like {@link #of}. */
+  /** The preprocessing that a run of any algorithm has found. Fails like {@link #histograms}. */
   public static Optional<DataSpec> preprocessing(EventLog log, RunDefinition run)
       throws InterruptedException {
     return read(log, run, last -> run.algorithm().preprocessing(run, last));

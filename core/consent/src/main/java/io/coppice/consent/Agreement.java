@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import com.fasterxml.jackson.annotation.JsonAlias;
 import io.coppice.data.DataSpec;
 import io.coppice.data.table.SchemaDifference;
 import io.coppice.engine.nn.LayerSpec;
@@ -28,7 +29,7 @@ record Agreement(
     OPEN,
     /** The owner's no to a question. It takes back no yes. */
     DECLINED,
-    /** Written by hand over a yes, which had covered more than this preprocessing. */
+    /** The owner has revoked an earlier consent by editing the file, where it writes "no". */
     NO,
     YES,
     /** Covered by what {@code join} has shown. */
@@ -66,8 +67,9 @@ record Agreement(
 
   enum Purpose {
     TRAINING,
-    EXACT_STATISTICS,
-    NOISY_STATISTICS
+    /** The aliases keep the answers in older directories. */
+    @JsonAlias({"exact_statistics", "noisy_statistics"})
+    STATISTICS
   }
 
   /**
@@ -80,10 +82,9 @@ record Agreement(
       Purpose purpose, DataSpec data, List<Integer> input, List<LayerSpec.Scaling> networkScaling) {
 
     static Preprocessing of(RunDefinition run) {
-      Purpose statistics =
-          run.hasDifferentialPrivacy() ? Purpose.NOISY_STATISTICS : Purpose.EXACT_STATISTICS;
+
       return new Preprocessing(
-          run.countsRawValues() ? statistics : Purpose.TRAINING,
+          run.countsRawValues() ? Purpose.STATISTICS : Purpose.TRAINING,
           run.dataSpec(),
           List.copyOf(run.definition().getArchitecture().getInputShape()),
           scaling(run));

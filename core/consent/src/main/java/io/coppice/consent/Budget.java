@@ -41,6 +41,9 @@ public record Budget(Map<Key, Rounds> lines) {
   /** Marks a run that counts only for the people whom {@link PersonBudgets} admits. */
   private static final String PER_PERSON = "per-person";
 
+  /** Marks histograms that are given outside the budget. The number of their cohort follows. */
+  private static final String FREE = "free-for-cohort-";
+
   /** Sums of floating-point numbers may exceed a limit that they exactly reach. */
   private static final double TOLERANCE = 1 + 1e-9;
 
@@ -92,7 +95,11 @@ public record Budget(Map<Key, Rounds> lines) {
     }
 
     boolean isSpent() {
-      return !isReserved() && !keepers.equals(PER_PERSON);
+      return !isReserved() && !keepers.equals(PER_PERSON) && !isFree();
+    }
+
+    boolean isFree() {
+      return keepers.startsWith(FREE);
     }
   }
 
@@ -113,6 +120,35 @@ public record Budget(Map<Key, Rounds> lines) {
         new Key(run, RESERVED),
         new Rounds(GaussianAccountant.muSquaredPerRound(run), run.lastRound() + 1));
     return new Budget(changed);
+  }
+
+  /** Notes that a run may count a cohort at no cost. */
+  Budget reserveFree(RunDefinition run, int cohort) {
+    return withCostlessLine(new Key(run, FREE + cohort));
+  }
+
+  /** Notes the keepers' keys of a free run. With other keys, it would get fresh noise. */
+  Budget spendFree(RunDefinition run, Map<String, KeeperKeys> keepers) {
+    return withCostlessLine(key(run, keepers));
+  }
+
+  private Budget withCostlessLine(Key key) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.putIfAbsent(key, new Rounds(0, 1));
+    return new Budget(changed);
+  }
+
+  boolean isFree(RunDefinition run) {
+    return lines.keySet().stream()
+        .anyMatch(key -> key.isFree() && key.definition.equals(run.digest()));
+  }
+
+  /** The ids of the runs that have counted a cohort at no cost, or are about to. */
+  List<String> freeRuns(int cohort) {
+    return lines.keySet().stream()
+        .filter(key -> key.keepers.equals(FREE + cohort))
+        .map(Key::run)
+        .toList();
   }
 
   /** Counts a round and all before it. */
@@ -144,7 +180,10 @@ public record Budget(Map<Key, Rounds> lines) {
   }
 
   private List<Key> spent(RunDefinition run) {
-    String digest = run.digest();
+    return spent(run.digest());
+  }
+
+  private List<Key> spent(String digest) {
     return lines.keySet().stream()
         .filter(key -> key.isSpent() && key.definition.equals(digest))
         .toList();
@@ -194,12 +233,16 @@ public record Budget(Map<Key, Rounds> lines) {
   /** Returns this budget without the unused rounds of runs that have ended. */
   Budget releasing(Predicate<String> hasEnded) {
     Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
-    changed.keySet().removeIf(key -> key.isReserved() && hasEnded.test(key.run));
+    changed.keySet().removeIf(key -> isUnused(key) && hasEnded.test(key.run));
     return new Budget(changed);
   }
 
   Stream<String> reservedRuns() {
-    return lines.keySet().stream().filter(Key::isReserved).map(Key::run);
+    return lines.keySet().stream().filter(this::isUnused).map(Key::run);
+  }
+
+  private boolean isUnused(Key key) {
+    return key.isReserved() || (key.isFree() && spent(key.definition).isEmpty());
   }
 
   /** The least that a person in a reserved run spends on all runs together. */
@@ -218,6 +261,7 @@ public record Budget(Map<Key, Rounds> lines) {
     }
     List<String> others =
         lines.keySet().stream()
+            .filter(key -> lines.get(key).muSquared > 0)
             .filter(key -> key.isSpent() || !key.definition.equals(run.digest()))
             .map(Key::run)
             .distinct()

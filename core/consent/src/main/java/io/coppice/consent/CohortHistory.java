@@ -72,6 +72,11 @@ public final class CohortHistory {
     return !used.contains(cohort) && used.add((BitSet) cohort.clone());
   }
 
+  /** The position of a cohort among the used ones. All new cohorts share the next position. */
+  int numberOf(BitSet cohort) {
+    return used.contains(cohort) ? used.indexOf(cohort) : used.size();
+  }
+
   boolean isEmpty() {
     return used.isEmpty();
   }

@@ -33,6 +33,9 @@ public sealed interface ConsentDecision {
     PREPROCESSING,
     /** Weights, network and scaling of a run with noise. */
     NETWORK,
+
+    /** Histograms, and the one training without noise that follows them. */
+    HISTOGRAMS,
     /** The run itself: see {@link RunConsent}. */
     RUN
   }

@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -156,25 +157,29 @@ public final class ConsentPolicy {
    * Decides whether an agent joins with data of this schema, and reserves the run's budget.
    *
    * @param hasNewPeople see {@link PartnerData#hasNewPeople}; called only if it matters
+   * @param cohort see {@link PartnerData#cohort}; called only if it matters
    */
   public ConsentDecision decideData(
       EventLog log,
       RunDefinition run,
       Optional<ExpectedSchema> schema,
-      BooleanSupplier hasNewPeople)
+      BooleanSupplier hasNewPeople,
+      IntSupplier cohort)
       throws InterruptedException {
     ConsentState before = state();
     Optional<RunDefinition> statistics = statistics(log, run, before);
     Set<String> ended = run.hasDifferentialPrivacy() ? endedRuns(log) : Set.of();
     boolean areNew =
         RunConsent.Kind.of(run) == RunConsent.Kind.CONTINUED && hasNewPeople.getAsBoolean();
+    int cohortNumber = run.preparesNoiselessTraining() ? cohort.getAsInt() : 0;
     LocalDate today = LocalDate.now(ZoneId.systemDefault());
     RunFacts.Start start =
         ConsentRules.checksTiming(run, before.terms())
             ? RunFacts.Start.of(ancestry(log, run, before))
             : start(log, run);
     ConsentDecision decision =
-        decide(run, new RunFacts.Data(start, schema, statistics, ended, areNew, today));
+        decide(
+            run, new RunFacts.Data(start, schema, statistics, ended, areNew, cohortNumber, today));
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       boolean isDerived = statistics.filter(one -> after.follows(run, one)).isPresent();
@@ -275,7 +280,9 @@ public final class ConsentPolicy {
     change(
         state -> {
           ConsentState answered = state.with(state.runs().withAnswer(run, agrees));
-          return agrees && !run.hasDifferentialPrivacy() && state.preprocessing().isKnown(run)
+          return agrees
+                  && (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining())
+                  && state.preprocessing().isKnown(run)
               ? answered.with(state.preprocessing().withAnswer(run, true))
               : answered;
         });
@@ -377,8 +384,8 @@ public final class ConsentPolicy {
   /**
    * The verified statistics that a run's preprocessing follows from, if they may spare a question.
    */
-  private static Optional<RunDefinition> statistics(
-      EventLog log, RunDefinition run, ConsentState state) throws InterruptedException {
+  private Optional<RunDefinition> statistics(EventLog log, RunDefinition run, ConsentState state)
+      throws InterruptedException {
     if (run.countsRawValues()
         || run.definition().getModel() != null
         || state.preprocessing().entries().isEmpty()) {
@@ -390,6 +397,7 @@ public final class ConsentPolicy {
           && earlier.partners().equals(run.partners())
           && !state.terms().reliesOnOthers(earlier)
           && state.preprocessing().mayFollow(run, earlier)
+          && (!earlier.preparesNoiselessTraining() || store.budget().hasSpent(earlier))
           && follows(log, run, earlier)) {
         return Optional.of(earlier);
       }

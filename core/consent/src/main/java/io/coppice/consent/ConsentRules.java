@@ -67,8 +67,11 @@ public final class ConsentRules {
           check(data.start())
               .or(this::withdrawal)
               .or(() -> isAsked() ? askedUse(data) : fixedUse(data))
-              .or(() -> timing(data))
-              .or(() -> reserve(data));
+              .or(
+                  () ->
+                      run.preparesNoiselessTraining()
+                          ? histograms(data)
+                          : timing(data).or(() -> reserve(data)));
       case RunFacts.Cohort(int people) ->
           enough(
               AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
@@ -377,12 +380,13 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> answeredRun() {
-    if (state.runs().awaitsNetwork(run, terms)) {
+    if (state.runs().awaitsFirstAnswer(run, terms)) {
       return ask(
           state.runs().isDeclined(run)
               ? declined(AbsenceReason.CONSENT)
-              : unanswered("agreed to its network"),
-          Subject.NETWORK,
+              : unanswered(
+                  run.countsRawValues() ? "agreed to its histograms" : "agreed to its network"),
+          run.countsRawValues() ? Subject.HISTOGRAMS : Subject.NETWORK,
           Set.of());
     }
     List<RunConsent.Concern> concerns = state.runs().concerns(run, terms);
@@ -409,7 +413,6 @@ public final class ConsentRules {
   private Optional<ConsentDecision> fixedUse(RunFacts.Data data) {
     boolean isChecked = !terms.allowsOpenRuns() && terms.definition().isEmpty();
     return requiredNoise()
-        .or(this::namedCounts)
         .or(() -> isChecked ? usualRecipe() : Optional.empty())
         .or(() -> data.schema().filter(_ -> isChecked).flatMap(this::usualPreprocessing));
   }
@@ -427,17 +430,6 @@ public final class ConsentRules {
         shortDigest());
   }
 
-  /** Counts may lack noise, even if the training after them has it. */
-  private Optional<ConsentDecision> namedCounts() {
-    return refuseIf(
-        run.countsRawValues()
-            && !run.hasDifferentialPrivacy()
-            && terms.countingRuns().filter(named -> !named.contains(run.id())).isPresent(),
-        AbsenceReason.CONSENT,
-        "Run %s asks for statistics without noise; to allow that, add it to --run.",
-        run.id());
-  }
-
   private Optional<ConsentDecision> preprocessing(
       ExpectedSchema schema, Optional<RunDefinition> statistics) {
     try {
@@ -451,9 +443,7 @@ public final class ConsentRules {
 
   private Optional<ConsentDecision> usualPreprocessing(ExpectedSchema schema) {
     List<SchemaDifference> differences =
-        run.countsRawValues() && !run.hasDifferentialPrivacy()
-            ? schema.differencesOfStatistics(run.dataSpec())
-            : schema.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
+        schema.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
     return refuseIf(
         !differences.isEmpty(),
         AbsenceReason.CONSENT,
@@ -481,10 +471,11 @@ public final class ConsentRules {
 
   private Optional<ConsentDecision> requiredNoise() {
     return refuseIf(
-        !run.hasDifferentialPrivacy() && terms.requiresNoise(),
+        (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining()) && terms.requiresNoise(),
         AbsenceReason.BUDGET,
-        "Run %s has no privacy.epsilon, and you require differential privacy in every run.",
-        run.id());
+        "Run %s %s privacy.epsilon, and you require differential privacy in every run.",
+        run.id(),
+        run.hasDifferentialPrivacy() ? "prepares a training without" : "has no");
   }
 
   /** Whether the decision depends on the run's {@link RunFacts.Ancestry}. */
@@ -505,7 +496,7 @@ public final class ConsentRules {
             .runs()
             .considerNetwork(
                 run, data, terms, checksTiming(run, terms) && !state.budget().hasSpent(run));
-    boolean waits = runs.awaitsNetwork(run, terms);
+    boolean waits = runs.awaitsFirstAnswer(run, terms);
     if (isAsked()) {
       state = state.with(runs);
       return waits ? answeredRun() : Optional.empty();
@@ -516,6 +507,55 @@ public final class ConsentRules {
         "Run %s has unverified weights, or an unusual network or scaling, so its response time could show a person. Read 'coppice run show %1$s', and allow it with --definition %s.",
         run.id(),
         shortDigest());
+  }
+
+  /**
+   * Decides about histograms before a training without noise. An owner who requires noise is asked
+   * for an exception, and pays for them. Any other gives them free, but only once per cohort
+   * without a question.
+   */
+  private Optional<ConsentDecision> histograms(RunFacts.Data data) {
+    Budget budget = state.budget().releasing(data.endedRuns()::contains);
+    List<String> earlier = budget.isFree(run) ? List.of() : budget.freeRuns(data.cohort());
+    if (isAsked()) {
+      Set<RunConsent.Concern> concerns =
+          terms.requiresNoise()
+              ? Set.of(RunConsent.Concern.NO_NOISE)
+              : earlier.isEmpty() ? Set.of() : Set.of(RunConsent.Concern.RECOUNT);
+      state = state.with(state.runs().considerHistograms(run, concerns, data.today()));
+      if (state.runs().awaitsFirstAnswer(run, terms)) {
+        return answeredRun();
+      }
+    } else if (!earlier.isEmpty()
+        && terms.countingRuns().isPresent()
+        && (!terms.countingRuns().get().contains(run.id()) || earlier.contains(run.id()))) {
+      return refuse(
+          AbsenceReason.CONSENT,
+          "Run %s repeats the histograms of run %s, which weakens their noise; to allow that once, add it to --run.",
+          run.id(),
+          earlier.getLast());
+    }
+    if (!mayBeFree()) {
+      return reserve(data);
+    }
+    state = state.with(budget.reserveFree(run, data.cohort())).with(state.runs().without(run));
+    return Optional.empty();
+  }
+
+  private boolean mayBeFree() {
+    return !terms.requiresNoise()
+        && run.definition().getPrivacy().getEpsilon() <= NoiseTerms.DEFAULT_LIMIT;
+  }
+
+  private Optional<ConsentDecision> spendFree(Map<String, KeeperKeys> keepers) {
+    if (!state.budget().isFree(run) || state.budget().wouldRepeat(run, keepers, 0)) {
+      return refuse(
+          AbsenceReason.BUDGET,
+          "You stay out of run %s: it has ended, or has had your histograms for other keepers.",
+          run.id());
+    }
+    state = state.with(state.budget().spendFree(run, keepers));
+    return Optional.empty();
   }
 
   private Optional<ConsentDecision> reserve(RunFacts.Data data) {
@@ -549,6 +589,9 @@ public final class ConsentRules {
   private Optional<ConsentDecision> spend(int round, Map<String, KeeperKeys> keepers) {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
+    }
+    if (run.preparesNoiselessTraining() && mayBeFree()) {
+      return spendFree(keepers);
     }
     Budget changed = state.budget().spend(run, keepers, round);
     boolean isPaid = changed.isPerPerson(run) && changed.isWithin(state.budget(), run);

@@ -99,10 +99,7 @@ public final class DifferencingGuard {
         prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
-                    run.columns().stream()
-                        .map(Feature::name)
-                        // Statistics count a column that the table lacks as missing.
-                        .filter(name -> TableSamples.of(data).filter(t -> t.has(name)).isPresent()),
+                    run.columns().stream().map(Feature::name),
                     run.label().filter(data.features()::contains).stream())
                 .toList());
   }
@@ -254,6 +251,11 @@ public final class DifferencingGuard {
     return history.isEmpty() && !before
         ? data
         : part(data, sample -> history.wasUsed(sample) == before);
+  }
+
+  /** The number of the cohort that a run would use of these samples. Nothing is remembered. */
+  int cohortNumber(Dataset wanted) {
+    return history.isEmpty() ? 0 : history.numberOf(numbers(choose(wanted)));
   }
 
   /** The samples of fitted data that are in a cohort. */

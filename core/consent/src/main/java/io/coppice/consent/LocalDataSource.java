@@ -17,9 +17,9 @@ import io.coppice.data.table.OptionFiles;
 import io.coppice.data.table.SchemaSkew;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.ValidationSplit;
-import io.coppice.data.table.ValueGroup;
 import io.coppice.engine.nn.Shape;
 import io.coppice.run.AgentData;
+import io.coppice.run.Disclosure;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import java.io.File;
@@ -32,6 +32,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -39,7 +40,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -466,6 +466,11 @@ public final class LocalDataSource implements PartnerData {
     return new DifferencingGuard(home, data).used(labelled(data), false).people() >= MIN;
   }
 
+  @Override
+  public synchronized int cohort() {
+    return new DifferencingGuard(home, newest()).cohortNumber(labelled(newest()));
+  }
+
   /**
    * The newest data for a run. A run with noise gets all of them: in a cohort, the fiftieth new
    * person would let 49 others in, which is more than the noise hides.
@@ -482,8 +487,8 @@ public final class LocalDataSource implements PartnerData {
     if (!units.isEmpty()) {
       tell(run, Diagnostic.info("It expects " + String.join(", ", units) + "."));
     }
+    SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
     if (run.algorithm().trainsNetwork()) {
-      SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
       tellLeaks(run, newest.train());
     }
     boolean hasNoise = run.hasDifferentialPrivacy();
@@ -506,7 +511,7 @@ public final class LocalDataSource implements PartnerData {
 
     if (asksOwner
         && data.grouping().describesNoPeople()
-        && !run.hasDifferentialPrivacy()
+        && (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining())
         && !home.answer(PartnerHome.NO_PEOPLE).orElse(false)) {
       throw new DataFormatException(
           "data.yaml says 'people: none', which needs your consent. To give it, run 'coppice join' in a terminal.");
@@ -567,7 +572,9 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private synchronized Dataset describe(RunDefinition run, Dataset data, Dataset fitted) {
-    tell(run, Diagnostic.info(fitted.aboutRecords()));
+    if (!run.preparesNoiselessTraining()) {
+      tell(run, Diagnostic.info(fitted.aboutRecords()));
+    }
     news(data, fitted).forEach(note -> tell(run, note));
     return fitted;
   }
@@ -583,7 +590,7 @@ public final class LocalDataSource implements PartnerData {
     Dataset training =
         ofTraining.map(guard -> guard.choose(split.get().training(cohort))).orElse(cohort);
     Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, training));
-    boolean counts = run.countsRawValues();
+
     if (data.personColumn().isPresent() && data.people() < MIN) {
       tell(
           run,
@@ -594,8 +601,8 @@ public final class LocalDataSource implements PartnerData {
               MIN,
               data.aboutPeople()));
     }
-    tellWaiting("Run " + run.id(), chosen, counts ? labelled(data) : fitted, say);
-    if (counts ? mayCount(run, chosen) : mayTrain(run, data, chosen)) {
+    tellWaiting("Run " + run.id(), chosen, fitted, say);
+    if (mayTrain(run, data, chosen)) {
       all.remember(cohort); // otherwise the agent stays away
       ofTraining.ifPresent(guard -> guard.remember(training));
       ofRun.forEach(guard -> guard.remember(chosen));
@@ -604,22 +611,12 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private List<DifferencingGuard> guards(RunDefinition run, Dataset data) {
-    Function<String, DifferencingGuard> guard =
-        prefix -> new DifferencingGuard(home, data, run.dataSpec(), prefix);
-    return switch (run.algorithm().disclosure()) {
-      case POOLED_SUMS -> List.of(guard.apply("samples-"));
-      case RAW_COUNTS -> List.of(guard.apply("counted-"));
-      case SUMS_BY_CLASS ->
-          Stream.concat(
-                  DifferencingGuard.byClass(home, labelled(data)).stream(),
-                  Stream.of(guard.apply("samples-")))
-              .toList();
-    };
-  }
-
-  private boolean mayCount(RunDefinition run, Dataset chosen) {
-    ValueGroup.leftOut(chosen, run.dataSpec(), true).forEach(note -> tell(run, note));
-    return chosen.people() >= MIN;
+    List<DifferencingGuard> guards = new ArrayList<>();
+    if (run.algorithm().disclosure() == Disclosure.SUMS_BY_CLASS) {
+      guards.addAll(DifferencingGuard.byClass(home, labelled(data)));
+    }
+    guards.add(new DifferencingGuard(home, data, run.dataSpec(), "samples-"));
+    return guards;
   }
 
   private boolean mayTrain(RunDefinition run, Dataset data, Dataset chosen) {

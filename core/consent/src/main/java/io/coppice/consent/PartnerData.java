@@ -18,6 +18,11 @@ public interface PartnerData {
     return false;
   }
 
+  /** A number that changes only when the cohort of runs without noise does; 0 if unknown. */
+  default int cohort() {
+    return 0;
+  }
+
   /** The samples. The agent asks for them only after the owner has agreed to the run. */
   AgentData samplesFor(RunDefinition run) throws InterruptedException;
 }

@@ -42,10 +42,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   PreprocessingConsent consider(
       RunDefinition run, ExpectedSchema schema, Optional<RunDefinition> statistics) {
     DataSpec spec = run.dataSpec();
-    // Noisy histograms read a table as training does.
-    boolean counts = run.countsRawValues() && !run.hasDifferentialPrivacy();
-    List<SchemaDifference> differences =
-        counts ? schema.differencesOfStatistics(spec) : schema.differences(spec, true);
+    List<SchemaDifference> differences = schema.differences(spec, true);
     if (find(run).filter(known -> known.preprocessing().isEmpty()).isPresent()) {
       return with(run, answer(run).orElseThrow(), differences, Optional.empty())
           .consider(run, schema, statistics);
@@ -60,28 +57,19 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     }
     if (statistics.isPresent()
         && mayFollow(run, statistics.get())
-        && differences(statistics.get()).containsAll(opened)
-        && differences(statistics.get()).containsAll(schema.differencesAfterStatistics(spec))) {
-      return with(run, Answer.FIRST, opened, statistics.map(PreprocessingConsent::id));
+        && differences(statistics.get()).containsAll(differences)) {
+      return with(run, Answer.FIRST, opened, Optional.of(origin(statistics.get())));
     }
-    boolean isFirst =
-        isFirstOpen()
-            && (counts
-                ? agreed().findAny().isEmpty() && differences.isEmpty()
-                : schema.differences(spec, false).isEmpty());
+    boolean isFirst = isFirstOpen() && schema.differences(spec, false).isEmpty();
     // Noise protects people however a run scales the columns that the schema allows.
     boolean isCovered =
         run.hasDifferentialPrivacy()
             && isIntact()
             && !addsClasses(spec)
-            && (counts ? differences : schema.differences(spec, false)).isEmpty();
+            && schema.differences(spec, false).isEmpty();
     if (isFirst || isCovered) {
       // Titles come first. Otherwise a wrong one would let the operator try out classes forever.
-      if (counts) {
-        schema.checkTitlesOfStatistics(spec);
-      } else {
-        schema.checkTitles(spec);
-      }
+      schema.checkTitles(spec);
       if (differences.isEmpty() || run.hasDifferentialPrivacy()) {
         return with(
             run,
@@ -100,15 +88,23 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   boolean mayFollow(RunDefinition run, RunDefinition statistics) {
     Answer answer =
         find(statistics).filter(one -> !one.recovered()).map(Agreement::answer).orElse(Answer.OPEN);
-    Optional<String> origin = Optional.of(id(statistics));
+    Optional<String> origin = Optional.of(origin(statistics));
     return answer(run).isEmpty()
-        && (answer == Answer.YES || (answer.isAgreement() && isFirstOpen()))
+        && (answer == Answer.YES || (answer.allows(run) && isFirstOpen()))
         && entries.values().stream().noneMatch(entry -> entry.derivedFrom().equals(origin));
   }
 
   /** Whether a run's preprocessing was agreed to because of these statistics. */
   boolean follows(RunDefinition run, RunDefinition statistics) {
-    return find(run).flatMap(Agreement::derivedFrom).equals(Optional.of(id(statistics)));
+    return find(run).flatMap(Agreement::derivedFrom).equals(Optional.of(origin(statistics)));
+  }
+
+  /**
+   * Before a training without noise, repeated histograms need a new consent, so each run has its
+   * own.
+   */
+  private static String origin(RunDefinition statistics) {
+    return statistics.preparesNoiselessTraining() ? statistics.digest() : id(statistics);
   }
 
   public boolean allows(RunDefinition run) {

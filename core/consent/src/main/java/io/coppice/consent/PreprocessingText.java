@@ -32,9 +32,7 @@ final class PreprocessingText {
     PreprocessingText text = new PreprocessingText(before, now);
     text.addPurpose();
     text.addLabel();
-    if (!text.countsExactly()) {
-      text.addSamples();
-    }
+    text.addSamples();
     text.addColumns();
     return text.changes;
   }
@@ -45,21 +43,11 @@ final class PreprocessingText {
     }
   }
 
-  private boolean countsExactly() {
-    return now.purpose() == Purpose.EXACT_STATISTICS;
-  }
-
   private void addPurpose() {
     if (before.isPresent() || now.purpose() == Purpose.TRAINING) {
       return;
     }
-    if (countsExactly()) {
-      changes.add(
-          "statistics: how often values occur at all partners together, in groups of five people");
-      changes.add("noise: none, so no epsilon covers these counts and frequent categories");
-    } else {
-      changes.add("statistics: histograms of all partners together, with noise");
-    }
+    changes.add("statistics: histograms of all partners together, with noise");
     changes.add(
         "training: one run may derive its preprocessing from them, without another question");
   }
@@ -68,7 +56,7 @@ final class PreprocessingText {
     DataSpec spec = now.data();
     String values =
         spec.target()
-            .map(target -> countsExactly() ? "numbers" : numbers(target.mean(), target.deviation()))
+            .map(target -> numbers(target.mean(), target.deviation()))
             .orElse(words("classes", spec.classes()));
     add(
         one ->
@@ -127,15 +115,13 @@ final class PreprocessingText {
 
   private String encoding(Feature column) {
     return switch (column) {
-      case Feature.Number number when countsExactly() -> "numbers" + gaps(number.gaps());
       case Feature.Number number ->
           numbers(number.mean(), number.deviation())
               + gaps(number.gaps())
               + (number.fill().isPresent() ? ", missing values as " + number.filling() : "")
               + number.ramps().map(PreprocessingText::ramps).orElse("");
       case Feature.Category category ->
-          (countsExactly() ? "categories and numbers" : words("categories", category.values()))
-              + gaps(category.gaps());
+          words("categories", category.values()) + gaps(category.gaps());
     };
   }
 

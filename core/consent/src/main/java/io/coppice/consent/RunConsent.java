@@ -26,8 +26,11 @@ public record RunConsent(Map<String, Entry> entries) {
 
   static final RunConsent EMPTY = new RunConsent(Map.of());
 
-  /** Follows the digest in the key of the answer about the network of a run with noise. */
-  private static final String NETWORK = "-network";
+  /**
+   * Follows the digest in the key of the first answer about a run with noise, which is about its
+   * network or its histograms.
+   */
+  private static final String FIRST = "-network";
 
   /** The number of runs on unchanged data within {@link #BURST_DAYS} that need no question. */
   public static final int BURST_RUNS = 2;
@@ -46,6 +49,10 @@ public record RunConsent(Map<String, Entry> entries) {
     FRESH_START,
     /** It follows other runs closely, on the same data. */
     BURST,
+
+    /** Its histograms count the same cohort again, so that their noise could be averaged. */
+    RECOUNT,
+
     /** It has differential privacy, but the owner's limit does not allow it. */
     BUDGET
   }
@@ -66,11 +73,9 @@ public record RunConsent(Map<String, Entry> entries) {
 
     static Kind of(RunDefinition run) {
       if (run.hasDifferentialPrivacy()) {
-        return NOISY;
+        return run.preparesNoiselessTraining() ? STATISTICS : NOISY;
       }
-      return run.countsRawValues()
-          ? STATISTICS
-          : run.continuesFrom().isPresent() ? CONTINUED : FRESH;
+      return run.continuesFrom().isPresent() ? CONTINUED : FRESH;
     }
   }
 
@@ -110,6 +115,7 @@ public record RunConsent(Map<String, Entry> entries) {
     boolean counts(Concern concern, Terms terms) {
       return switch (concern) {
         case NO_NOISE -> terms.requiresNoise();
+        case RECOUNT -> !terms.requiresNoise(); // otherwise the budget pays
         case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
         case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
         case BUDGET ->
@@ -143,7 +149,8 @@ public record RunConsent(Map<String, Entry> entries) {
             && allowed.getLast().kind == Kind.STATISTICS
             && allowed.getLast().answer == Answer.YES;
     if (isAnnounced) {
-      concerns.removeAll(Set.of(Concern.NO_NOISE, Concern.FRESH_START));
+      concerns.remove(Concern.FRESH_START);
+      concerns.removeAll(allowed.getLast().concerns);
     }
     Entry entry = question(run, facts.today(), concerns, deviations, List.of(), Optional.empty());
     return others.with(
@@ -193,7 +200,7 @@ public record RunConsent(Map<String, Entry> entries) {
    */
   RunConsent considerNetwork(
       RunDefinition run, RunFacts.Data facts, Terms terms, boolean isChecked) {
-    if (network(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
+    if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
       return this;
     }
     RunFacts.Ancestry ancestry = facts.start().ancestry();
@@ -208,12 +215,28 @@ public record RunConsent(Map<String, Entry> entries) {
       concerns.add(Concern.WEIGHTS);
     }
     Entry entry = question(run, facts.today(), concerns, Map.of(), settings, Optional.empty());
-    String key = run.digest() + NETWORK;
+    String key = run.digest() + FIRST;
     return isChecked && !entry.open(terms).isEmpty() ? with(key, entry) : without(key);
   }
 
-  boolean awaitsNetwork(RunDefinition run, Terms terms) {
-    return network(run)
+  /**
+   * Notes the question about histograms before a training without noise, or drops one that no
+   * longer applies.
+   *
+   * @param concerns empty if they need no question
+   */
+  RunConsent considerHistograms(RunDefinition run, Set<Concern> concerns, LocalDate today) {
+    if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
+      return this;
+    }
+    String key = run.digest() + FIRST;
+    return concerns.isEmpty()
+        ? without(key)
+        : with(key, question(run, today, concerns, Map.of(), List.of(), Optional.empty()));
+  }
+
+  boolean awaitsFirstAnswer(RunDefinition run, Terms terms) {
+    return firstAnswer(run)
         .filter(
             entry ->
                 entry.answer == Answer.NO || (!entry.isAllowed() && !entry.open(terms).isEmpty()))
@@ -322,15 +345,15 @@ public record RunConsent(Map<String, Entry> entries) {
     return Optional.ofNullable(entries.get(key(run)));
   }
 
-  private Optional<Entry> network(RunDefinition run) {
-    return Optional.ofNullable(entries.get(run.digest() + NETWORK));
+  private Optional<Entry> firstAnswer(RunDefinition run) {
+    return Optional.ofNullable(entries.get(run.digest() + FIRST));
   }
 
-  /** The question about the network comes before that about the budget. */
+  /** The question about network or histograms comes before that about the budget. */
   private String key(RunDefinition run) {
-    return network(run)
+    return firstAnswer(run)
         .filter(entry -> !entry.isAllowed() || !entries.containsKey(run.digest()))
-        .map(_ -> run.digest() + NETWORK)
+        .map(_ -> run.digest() + FIRST)
         .orElse(run.digest());
   }
 

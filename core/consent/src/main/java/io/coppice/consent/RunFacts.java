@@ -56,6 +56,7 @@ public sealed interface RunFacts {
    * @param statistics the verified run from which this run's preprocessing follows
    * @param endedRuns ids of runs that no longer need the budget that they have reserved
    * @param hasNewPeople whether enough people have come whom no run without noise has used
+   * @param cohort see {@link PartnerData#cohort}
    * @param today by the partner's own clock
    */
   record Data(
@@ -64,6 +65,7 @@ public sealed interface RunFacts {
       Optional<RunDefinition> statistics,
       Set<String> endedRuns,
       boolean hasNewPeople,
+      int cohort,
       LocalDate today)
       implements RunFacts {}
 

@@ -19,7 +19,8 @@ import java.util.stream.Collectors;
  * @param definition the first digits of the digest of the only allowed run; empty for any
  * @param samples that an agent must have, and use in a round, in a private run without noise
  * @param limit empty until the owner has answered
- * @param countingRuns ids of the only runs that may count raw values; empty if any may
+ * @param countingRuns ids of the only runs that may repeat histograms outside the budget; empty if
+ *     any may
  */
 public record Terms(
     Peers peers,

@@ -1,8 +1,8 @@
 package io.coppice.consent;
 
-import io.coppice.engine.nn.Architecture;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import java.util.ArrayList;
@@ -61,8 +61,10 @@ final class TimingRisks {
       keys.add("model.network");
     }
     Integer width = run.definition().getArchitecture().getWidth();
-if (width != null && width > Architecture.TABULAR_WIDTH) { keys.add("model.width"); }
-if (!spec.columns().stream().allMatch(TimingRisks::isUsual)) {
+    if (width != null && width > Architecture.TABULAR_WIDTH) {
+      keys.add("model.width");
+    }
+    if (!spec.columns().stream().allMatch(TimingRisks::isUsual)) {
       keys.add("data.columns");
     }
     if (!IntStream.range(0, spec.means().size())

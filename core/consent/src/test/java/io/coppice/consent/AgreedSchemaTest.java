@@ -9,7 +9,7 @@ import io.coppice.common.random.SplitMix64;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
-import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.data.table.SchemaDifference;
 import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.ClippedGradientSum;
@@ -130,7 +130,7 @@ class AgreedSchemaTest {
    * Sums over the training rows, the held-out rows, and all rows, each divided by its sensitivity.
    */
   private static List<double[]> sums(
-      LocalDataSource data, RunDefinition run, NoisyHistograms histograms) {
+      LocalDataSource data, RunDefinition run, TableHistograms histograms) {
     AgentData own = data.samplesFor(run).preprocess(run);
     Dataset rows = histograms.preprocess(data.newest());
     double[] counts = new double[histograms.length()];
@@ -161,7 +161,7 @@ class AgreedSchemaTest {
     RunDefinition run = run(without, spec);
     List<Feature> columns = new ArrayList<>(spec.columns());
     columns.set(0, Feature.Number.ofRange("cost", 0, 2000));
-    NoisyHistograms histograms = new NoisyHistograms(spec.withColumns(columns));
+    TableHistograms histograms = new TableHistograms(spec.withColumns(columns));
     DataSpec probe =
         spec.withColumns(List.of(columns.getFirst(), new Feature.Category("dose", List.of("1"))));
     List<double[]> before = sums(without, run, histograms);

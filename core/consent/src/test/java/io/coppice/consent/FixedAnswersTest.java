@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
-import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;

@@ -3,7 +3,7 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.Dataset;
-import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.engine.model.Mask;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
@@ -143,7 +143,7 @@ class PersonBudgetsTest {
     try (ClientWork work = run.algorithm().client(run, "agent", data, device)) {
       long[] sum = work.compute(first, null).orElseThrow().values().longs();
       // A person adds to three histograms: of the column, of the label, and of people.
-      return Math.round(Arrays.stream(sum).sum() / (3.0 * NoisyHistograms.PERSON));
+      return Math.round(Arrays.stream(sum).sum() / (3.0 * TableHistograms.PERSON));
     }
   }
 

@@ -9,7 +9,6 @@ import io.coppice.data.Dataset;
 import io.coppice.data.ImageFit;
 import io.coppice.data.ImageFormat;
 import io.coppice.data.PixelScaling;
-import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.data.table.SchemaDifference;
 import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.LayerSpec;

@@ -274,8 +274,7 @@ public sealed interface Feature {
    * other words.
    *
    * @param gaps words that mean a missing value, unless they are among the values
-   * @param declared whether statistics must keep it a category, even if its words are many, or look
-   *     like numbers
+   * @param declared whether a schema lists it, or its numbers are codes
    */
   record Category(
       String name,

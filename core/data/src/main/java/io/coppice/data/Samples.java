@@ -119,11 +119,12 @@ public interface Samples {
   }
 
   /**
-   * Ramps are bounded, so they hide another unit. This is the mean of the cells behind them.
+   * Ramps are bounded, so they hide another unit. This is the median of the cells behind them,
+   * which a long tail does not move.
    *
    * @return by a column's first channel, in the run's deviations from the run's mean
    */
-  default Map<Integer, Double> meansBehindRamps(int[] samples) {
+  default Map<Integer, Double> mediansBehindRamps(int[] samples) {
     return Map.of();
   }
 
@@ -243,8 +244,8 @@ public interface Samples {
     }
 
     @Override
-    default Map<Integer, Double> meansBehindRamps(int[] samples) {
-      return source().meansBehindRamps(samples);
+    default Map<Integer, Double> mediansBehindRamps(int[] samples) {
+      return source().mediansBehindRamps(samples);
     }
   }
 

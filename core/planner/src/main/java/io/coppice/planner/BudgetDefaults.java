@@ -8,9 +8,7 @@ import static io.coppice.run.settings.Settings.WIDTH;
 import io.coppice.common.user.UserError;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
-import io.coppice.engine.nn.NetworkSize;
 import io.coppice.learning.solve.CuttableChannels;
-import io.coppice.pruning.CompactStack;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.DeviceBudget;
@@ -24,8 +22,8 @@ import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
 
 /**
- * Makes a run fit a {@link DeviceBudget}. A new model of a table gets a width that fits. Any other network stays
- * dense if it fits, and otherwise loses whole units.
+ * Makes a run fit a {@link DeviceBudget}. A new model of a table gets a width that fits. Any other
+ * network stays dense if it fits, and otherwise loses whole units.
  */
 final class BudgetDefaults {
 
@@ -44,7 +42,8 @@ final class BudgetDefaults {
         run.getPruning().setMaxParameters(room / Float.BYTES);
         draft.choose(MAX_PARAMETERS, room / Float.BYTES, "the rest of the file is not weights");
       }
-      if (fitsByWidth(draft)) { chooseWidth(draft, run, network);
+      if (fitsByWidth(draft)) {
+        chooseWidth(draft, run, network);
       } else if (draft.solves()) {
         boolean fits = DeviceBudget.ofNetwork(run).holds(start(draft, network));
         boolean cuts = !fits && !new CuttableChannels(network.stack()).readers().isEmpty();
@@ -66,15 +65,16 @@ final class BudgetDefaults {
   }
 
   private static boolean fitsByWidth(RunDraft draft) {
-return draft.validatesEachRound() && !draft.continues() && !draft.is(POLICY, UnitPruning.NAME);
-}
+    return draft.validatesEachRound() && !draft.continues() && !draft.is(POLICY, UnitPruning.NAME);
+  }
 
-private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
-int width = draft.chosen(WIDTH).orElse(Architecture.TABULAR_WIDTH);
-while (width > Settings.MIN_WIDTH && !DeviceBudget.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
-draft.choose(WIDTH, --width, "no wider network fits the budget");
-}
-}
+  private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
+    int width = draft.chosen(WIDTH).orElse(Architecture.TABULAR_WIDTH);
+    while (width > Settings.MIN_WIDTH
+        && !DeviceBudget.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
+      draft.choose(WIDTH, --width, "no wider network fits the budget");
+    }
+  }
 
   /** All of a new network, or the units that a series has left. */
   private static LayerStack start(RunDraft draft, Architecture network) {
@@ -113,7 +113,7 @@ draft.choose(WIDTH, --width, "no wider network fits the budget");
     Architecture network = RunDefinition.architecture(run);
     boolean shrinks = fitsByWidth(draft) || policy.equals(UnitPruning.NAME);
     LayerStack least;
-     if (policy.equals(Surgeon.NAME)) {
+    if (policy.equals(Surgeon.NAME)) {
       least = new CuttableChannels(network.stack()).smallest();
     } else if (policy.equals(RunDefinition.NO_PRUNING)) {
       least = start(draft, network);
@@ -133,13 +133,16 @@ draft.choose(WIDTH, --width, "no wider network fits the budget");
     if (!shrinks && !policy.equals(Surgeon.NAME) && draft.given().has(POLICY)) {
       return " Policy %s does not shrink a file, so leave --pruning out.".formatted(policy);
     }
-    if (fitsByWidth(draft) && draft.given().has(WIDTH)) { return " A narrower network may fit, so leave model.width out."; }
-if (draft.continues()) { return " A smaller one needs a fresh start, without --from.";
+    if (fitsByWidth(draft) && draft.given().has(WIDTH)) {
+      return " A narrower network may fit, so leave model.width out.";
+    }
+    if (draft.continues()) {
+      return " A smaller one needs a fresh start, without --from.";
     }
     return awaitsStatistics(draft) ? " The partners' statistics may still change that." : "";
   }
 
   private static boolean awaitsStatistics(RunDraft draft) {
-    return draft.statistics().isPresent() && draft.facts().sums().isEmpty();
+    return draft.statistics().isPresent() && draft.facts().histograms().isEmpty();
   }
 }

@@ -333,7 +333,7 @@ public final class Continuation {
             .with(ROUNDS, rounds)
             .with(LEARNING_RATE, run.learningRate(next))
             .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
-    
+
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
@@ -353,7 +353,7 @@ public final class Continuation {
    * those that were cut by default: new units would undo the smaller updates.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
-    
+
     boolean cuts =
         isCut(earlier) && !DeviceBudget.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
     return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.DataSettings.COLUMNS;
 import static io.coppice.run.settings.DataSettings.LABEL;
 import static io.coppice.run.settings.Settings.AGENTS;
@@ -12,18 +11,19 @@ import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.NETWORK;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.data.statistics.TableHistograms;
+import io.coppice.data.table.SchemaInference;
+import io.coppice.data.table.TableSamples;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.DisclosureLimits;
 import java.util.Collections;
 import java.util.List;
@@ -38,12 +38,6 @@ public final class DataDefaults {
   private static final int PHOTO = 48;
 
   private static final int LENET_SIDE = 32;
-
-  /** What happens instead of federated statistics. */
-  static final String WITHOUT_STATISTICS = "So the preprocessing is derived from --data alone.";
-
-  static final String FROM_RANGES =
-      "So numbers are scaled by the schema's ranges, which must be tight.";
 
   private DataDefaults() {}
 
@@ -69,34 +63,8 @@ public final class DataDefaults {
           own,
           draft.given().data("target").target().map(proposed::predicting).orElse(proposed));
     }
-    DataSpec common =
-        switch (facts.sums().orElse(null)) {
-          case null -> proposed;
-          case Facts.Sums.Noisy(var histograms) -> histograms.proposal().spec();
-          case Facts.Sums.Exact(var statistics) -> statistics.proposal().spec();
-          case Facts.Sums.Failed(String why) -> {
-            if (own.size() == 0) {
-              throw UserError.failed("%s A schema needs them, so no training was started.", why);
-            }
-            draft.tell(
-                Diagnostic.warningOrInfo(
-                    facts.simulation().isEmpty() || draft.isPrivate(),
-                    "no-statistics",
-                    "%s %s",
-                    why,
-                    WITHOUT_STATISTICS));
-            yield proposed;
-          }
-        };
-    List<String> added =
-        proposed.ignored().stream().filter(name -> !common.ignored().contains(name)).toList();
-    if (facts.statistics().isPresent() && !added.isEmpty()) {
-      draft.tell(
-          Diagnostic.info(
-              "These columns are used after all, because other agents have values in them: %s.",
-              Figures.list(added, 10)));
-    }
-    chooseInput(draft, own, common);
+    chooseInput(
+        draft, own, facts.histograms().map(found -> found.proposal().spec()).orElse(proposed));
   }
 
   private static void chooseInput(RunDraft draft, Dataset data, DataSpec proposed) {
@@ -231,30 +199,53 @@ public final class DataDefaults {
             : data.shares(classes));
   }
 
+  /** Plans the histograms that turn a table's schema into its preprocessing. */
   private static void askAgents(RunDraft draft, Dataset table, DataSpec wanted) {
-    if (draft.hasDifferentialPrivacy()) {
-      NoiseDefaults.askAgents(draft, table, wanted);
-      return;
-    }
-    StatisticsQuery query = StatisticsQuery.of(table, wanted);
-    if (query.spec().columns().size() > StatisticsQuery.MAX_COLUMNS) {
+    boolean isOperator = draft.facts().simulation().isEmpty();
+    List<String> lost =
+        wanted.ignored().stream()
+            .filter(
+                name ->
+                    TableSamples.of(table).map(rows -> rows.mayHelpElsewhere(name)).orElse(true))
+            .toList();
+    if (!lost.isEmpty() && isOperator) {
       draft.tell(
           Diagnostic.warning(
-              "too-many-columns",
-              "Statistics take at most %,d columns. %s",
-              StatisticsQuery.MAX_COLUMNS,
-              table.size() == 0 ? FROM_RANGES : WITHOUT_STATISTICS));
-    } else {
-      askFirst(draft, query);
+                  "undescribed-columns",
+                  "These columns are left out, even if partners have values in them: %s. To use one, give its 'range' or 'values' under 'schema' in data.yaml.",
+                  Diagnostic.ITEMS)
+              .withItems(lost));
     }
-  }
-
-  static RunDraft askFirst(RunDraft draft, StatisticsQuery query) {
-    RunDraft first = draft.askFirst(Statistics.NAME, query.spec());
-    if (draft.facts().simulation().isPresent() && !draft.isPrivate()) {
-      first.derive(AGENT_QUORUM, draft.get(AGENTS).orElseThrow(), "all agents are in this process");
+    if (wanted.columns().size() > TableHistograms.MAX_COLUMNS
+        || (draft.hasDifferentialPrivacy() && !NoiseDefaults.allowHistograms(draft, table))) {
+      draft.tell(
+          Diagnostic.warning(
+              "no-noisy-statistics",
+              "Histograms take at most 1,000 columns%s. %s",
+              draft.hasDifferentialPrivacy()
+                  ? ", and need single rows and an epsilon of about 0.4"
+                  : "",
+              table.size() == 0
+                  ? "So numbers are scaled by the schema's ranges, which must be tight."
+                  : "So the preprocessing is derived from --data alone. It is published without noise, so use public data there."));
+      return;
     }
-    return first;
+    if (table.size() > 0 && (isOperator || draft.hasDifferentialPrivacy())) {
+      draft.tell(
+          Diagnostic.info(
+              "Categories, classes and value ranges of --data are published without noise. Other categories need a schema."));
+    }
+    DataSpec schema = UserError.reading("--data", () -> SchemaInference.schemaOf(table, wanted));
+    RunDraft histograms =
+        draft.askFirst(draft.hasDifferentialPrivacy() ? schema.withLinearInputs() : schema);
+    if (draft.hasDifferentialPrivacy()) {
+      NoiseDefaults.shareEpsilon(draft, histograms);
+    } else if (draft.isPrivate()) {
+      NoiseChoice.chooseBeforeNoiselessTraining(histograms);
+    } else if (!isOperator) {
+      histograms.derive(
+          AGENT_QUORUM, draft.get(AGENTS).orElseThrow(), "all agents are in this process");
+    }
   }
 
   /** The column with the classes, if the user names it, or the model to continue. */

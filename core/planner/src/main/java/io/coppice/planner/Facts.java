@@ -3,8 +3,7 @@ package io.coppice.planner;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.TableStatistics;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.NoiseTerms;
@@ -23,7 +22,7 @@ import java.util.Optional;
  *
  * @param today in UTC; vouchers must still hold then
  * @param members empty without a coalition
- * @param sums empty until the {@linkplain Plan#statistics statistics} have run
+ * @param histograms empty until the {@linkplain Plan#statistics statistics} have run
  * @param simulation empty unless one process plays all agents
  * @param rivalDensity in a comparison, PruneFL's final density if this run needs a density
  */
@@ -34,7 +33,7 @@ public record Facts(
     Optional<Data> data,
     Optional<Members> members,
     Optional<Previous> previous,
-    Optional<Sums> sums,
+    Optional<TableHistograms.Result> histograms,
     Optional<Simulation> simulation,
     Optional<Double> rivalDensity) {
 
@@ -98,18 +97,6 @@ public record Facts(
     }
   }
 
-  /** The result of the statistics of all agents. */
-  public sealed interface Sums {
-    record Exact(TableStatistics statistics) implements Sums {}
-
-    record Noisy(NoisyHistograms.Result histograms) implements Sums {}
-
-    /**
-     * @param why a sentence for the operator
-     */
-    record Failed(String why) implements Sums {}
-  }
-
   /** No facts yet, except the date. */
   public static Facts of(Purpose purpose) {
     return of(purpose, new Request(Optional.empty(), List.of(), List.of()));
@@ -136,7 +123,7 @@ public record Facts(
         Optional.of(known),
         members,
         previous,
-        sums,
+        histograms,
         simulation,
         rivalDensity);
   }
@@ -149,17 +136,25 @@ public record Facts(
         data,
         Optional.of(known),
         previous,
-        sums,
+        histograms,
         simulation,
         rivalDensity);
   }
 
   public Facts with(Previous known) {
     return new Facts(
-        purpose, today, request, data, members, Optional.of(known), sums, simulation, rivalDensity);
+        purpose,
+        today,
+        request,
+        data,
+        members,
+        Optional.of(known),
+        histograms,
+        simulation,
+        rivalDensity);
   }
 
-  public Facts with(Sums known) {
+  public Facts with(TableHistograms.Result known) {
     return new Facts(
         purpose,
         today,
@@ -174,19 +169,27 @@ public record Facts(
 
   public Facts with(Simulation known) {
     return new Facts(
-        purpose, today, request, data, members, previous, sums, Optional.of(known), rivalDensity);
+        purpose,
+        today,
+        request,
+        data,
+        members,
+        previous,
+        histograms,
+        Optional.of(known),
+        rivalDensity);
   }
 
   public Facts withRivalDensity(double known) {
     return new Facts(
-        purpose, today, request, data, members, previous, sums, simulation, Optional.of(known));
-  }
-
-  Optional<NoisyHistograms.Result> histograms() {
-    return sums.map(found -> found instanceof Sums.Noisy(var result) ? result : null);
-  }
-
-  Optional<TableStatistics> statistics() {
-    return sums.map(found -> found instanceof Sums.Exact(var result) ? result : null);
+        purpose,
+        today,
+        request,
+        data,
+        members,
+        previous,
+        histograms,
+        simulation,
+        Optional.of(known));
   }
 }

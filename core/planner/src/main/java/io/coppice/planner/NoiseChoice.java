@@ -15,6 +15,7 @@ import io.coppice.data.Notation;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,6 +68,21 @@ public record NoiseChoice(
     if (!draft.is(PRIVACY, false)) {
       of(draft.facts(), CoalitionDefaults.keepers(draft).size()).applyTo(draft);
     }
+  }
+
+  /**
+   * Chooses the epsilon of histograms before a training without noise. If a partner pays for them,
+   * it is a quarter of the smallest budget. It ignores what is spent, so that a repeated command
+   * finds the same run.
+   */
+  static void chooseBeforeNoiselessTraining(RunDraft histograms) {
+    NoiseChoice choice = of(histograms.facts(), 0);
+    boolean areFree = choice.names(terms -> terms.need() != Need.OPTIONAL).isEmpty();
+    histograms.derive(
+        EPSILON,
+        areFree ? NoiseTerms.DEFAULT_LIMIT : choice.forPeople(Optional.empty()),
+        "private histograms always have noise");
+    histograms.choose(Settings.NOISELESS_TRAINING, true, "the training has no epsilon");
   }
 
   private void applyTo(RunDraft draft) {
@@ -139,7 +155,7 @@ public record NoiseChoice(
    */
   static void checkCountedPeople(RunDraft draft, TrainingRun run, boolean isEpsilonGiven) {
     Facts facts = draft.facts();
-    if (facts.histograms().isEmpty()) {
+    if (facts.histograms().isEmpty() || !draft.hasDifferentialPrivacy()) {
       return;
     }
     NoiseChoice choice = of(facts, run.getPrivacy().getKeepers().size());

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
@@ -17,11 +16,10 @@ import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
-import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.data.statistics.TableHistograms;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
@@ -30,7 +28,6 @@ import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -43,8 +40,7 @@ public final class NoiseDefaults {
   static final String SHALLOW = "shallow";
 
   /** Wider networks need the smaller steps of plain DP-SGD. */
-  private static final Set<String> SMALL =
-      Set.of("logistic", SHALLOW, Architecture.TABULAR);
+  private static final Set<String> SMALL = Set.of("logistic", SHALLOW, Architecture.TABULAR);
 
   /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
   private static final int FOR_HIDDEN_LAYER = 1000;
@@ -87,58 +83,27 @@ public final class NoiseDefaults {
                     "about %,d people are too few for a hidden layer".formatted(found.people())));
   }
 
-  /**
-   * Plans histograms before a run with noise, and leaves it the rest of its epsilon. That holds
-   * even if they fail, because some agents may have paid for them.
-   *
-   * @param wanted what the operator's table suggests
-   */
-  static void askAgents(RunDraft draft, Dataset table, DataSpec wanted) {
-    List<String> lost =
-        wanted.ignored().stream()
-            .filter(name -> StatisticsQuery.mayHelpElsewhere(table, name))
-            .toList();
-    if (!lost.isEmpty() && draft.facts().simulation().isEmpty()) {
-      draft.tell(
-          Diagnostic.warning(
-                  "undescribed-columns",
-                  "With noise, these columns are left out, even if partners have values in them: %s. To use one, give its 'range' or 'values' under 'schema' in data.yaml.",
-                  Diagnostic.ITEMS)
-              .withItems(lost));
-    }
-    double spent =
-        roundedDown(
-            Histograms.SHARE * GaussianAccountant.muSquared(draft.get(EPSILON).orElseThrow()));
-    if (table.width() > 1
-        || wanted.columns().size() > StatisticsQuery.MAX_COLUMNS
-        || spent < MIN_EPSILON) {
-      draft.tell(
-          Diagnostic.warning(
-              "no-noisy-statistics",
-              "Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. %s",
-              table.size() == 0
-                  ? DataDefaults.FROM_RANGES
-                  : DataDefaults.WITHOUT_STATISTICS
-                      + " It is published without noise, so use public data there."));
-      return;
-    }
-    if (table.size() > 0) {
-      draft.tell(
-          Diagnostic.info(
-              "Categories, classes and value ranges of --data are published without noise. Other categories need a schema."));
-    }
+  /** Whether a run with noise can afford histograms of a table. */
+  static boolean allowHistograms(RunDraft draft, Dataset table) {
+    return table.width() == 1 && epsilonOfHistograms(draft) >= MIN_EPSILON;
+  }
+
+  private static double epsilonOfHistograms(RunDraft draft) {
+    return roundedDown(
+        Histograms.SHARE * GaussianAccountant.muSquared(draft.get(EPSILON).orElseThrow()));
+  }
+
+  /** Gives the histograms their part of a run's epsilon, and leaves the rest for training. */
+  static void shareEpsilon(RunDraft draft, RunDraft histograms) {
+    double spent = epsilonOfHistograms(draft);
     String share = "the histograms' share of epsilon";
-    draft
-        .askFirst(
-            Histograms.NAME,
-            UserError.reading("--data", () -> NoisyHistograms.question(table, wanted)))
-        .derive(EPSILON, spent, share);
+    histograms.derive(EPSILON, spent, share);
     draft.choose(STATISTICS_EPSILON, spent, share);
     draft.derive(
         EPSILON,
         roundedDown(Histograms.ofTraining(GaussianAccountant.muSquared(spent))),
         "what the histograms leave for training");
-    long people = draft.facts().histograms().map(NoisyHistograms.Result::people).orElse(0L);
+    long people = draft.facts().histograms().map(TableHistograms.Result::people).orElse(0L);
     if (people > 20_000) {
       double rate = draft.get(LEARNING_RATE).orElse(TableDpSgd.LEARNING_RATE);
       draft.choose(

@@ -269,7 +269,7 @@ public final class Overrides {
     return get(EPSILON).isPresent();
   }
 
-  /** False if the user has chosen an algorithm without a network, such as statistics. */
+  /** False if the user has chosen an algorithm without a network, such as histograms. */
   public boolean trainsNetwork() {
     return get(ALGORITHM).flatMap(Algorithm::find).map(Algorithm::trainsNetwork).orElse(true);
   }

@@ -45,7 +45,7 @@ final class PruningDefaults {
   /** With more classes, a table's network first has to find out which neurons it needs. */
   private static final int FEW_CLASSES = 5;
 
-  private static final int MANY_CLASSES = 10;
+  static final int MANY_CLASSES = 10;
 
   private static final Choice<Integer> AT_ONCE =
       new Choice<>(RECONFIGURE_EVERY, 1, "it is cut in the first three rounds");

@@ -1,7 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.algorithm.fedavg.TableFedAvg;
-import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LONG_SUMS;
@@ -14,10 +12,12 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
@@ -36,20 +36,22 @@ import java.util.stream.Stream;
 public final class Recipe {
 
   /** The limits of a table's default recipe, as text for the consent form. */
-public static final String TABLE_LIMITS = "up to %d neurons per layer, a learning rate of up to %s, and up to %d rounds".formatted(Architecture.TABULAR_WIDTH, TableFedAvg.MAX_LEARNING_RATE, TrainingDefaults.DEFAULT_ROUNDS);
+  public static final String TABLE_LIMITS =
+      "up to %d neurons per layer, a learning rate of up to %s, and up to %d rounds"
+          .formatted(
+              Architecture.TABULAR_WIDTH,
+              TableFedAvg.MAX_LEARNING_RATE,
+              TrainingDefaults.DEFAULT_ROUNDS);
 
-private Recipe() {}
+  private Recipe() {}
 
   /**
    * The settings that {@code run start} would not choose by itself for such data, as values by key.
-   * None for statistics, which have no settings.
    *
    * @param run private, and without differential privacy
    */
   public static Map<String, String> deviations(RunDefinition run) {
-    if (run.countsRawValues()) {
-      return Map.of();
-    }
+
     TrainingRun definition = run.definition();
     List<Choice<?>> chosen = choices(run);
     Map<String, String> found = new LinkedHashMap<>();
@@ -108,7 +110,9 @@ private Recipe() {}
     if (setting.equals(Settings.MAX_PARAMETERS)) {
       return true; // a narrower network shows less
     }
-    if (setting.equals(Settings.WIDTH)) { return run.definition().getArchitecture().getWidth() <= Architecture.TABULAR_WIDTH; }
+    if (setting.equals(Settings.WIDTH)) {
+      return run.definition().getArchitecture().getWidth() <= Architecture.TABULAR_WIDTH;
+    }
     if (setting.isIn("training") && run.algorithm().solvesHead()) {
       return true; // it takes no steps
     }

@@ -21,6 +21,7 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
@@ -221,14 +222,14 @@ final class RunDraft {
     return List.copyOf(diagnostics);
   }
 
-  /** Plans a run of statistics before this one, with the same partners, and returns its draft. */
-  RunDraft askFirst(String algorithm, DataSpec question) {
+  /** Plans a run of histograms before this one, with the same partners, and returns its draft. */
+  RunDraft askFirst(DataSpec schema) {
     RunDraft first = new RunDraft(given.only(SHARED_WITH_STATISTICS::contains), facts);
     chosen.values().stream()
         .filter(choice -> SHARED_WITH_STATISTICS.contains(choice.setting()))
         .forEach(first::choose);
-    first.choose(ALGORITHM, algorithm, "the preprocessing needs statistics");
-    first.propose(question);
+    first.choose(ALGORITHM, Histograms.NAME, "the preprocessing needs statistics");
+    first.propose(schema);
     statistics = Optional.of(first);
     return first;
   }

@@ -4,11 +4,11 @@ import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
 import io.coppice.common.user.UserError;
-import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -59,9 +59,9 @@ public final class RunPlanner {
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
-    // Exact statistics may still change the number of rounds.
+    // The histograms may still change the number of rounds.
     if (draft.statistics().isEmpty()
-        || facts.sums().isPresent()
+        || facts.histograms().isPresent()
         || given.has(Settings.ROUNDS)
         || draft.hasDifferentialPrivacy()) {
       PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(draft::tell);
@@ -69,23 +69,12 @@ public final class RunPlanner {
     return plan(draft, run);
   }
 
-  /** Plans exact statistics that no training follows. Fails like {@link #plan}. */
-  public static Plan statistics(Overrides given, Facts facts, StatisticsQuery query) {
-    RunDraft draft = new RunDraft(given, facts);
-    choosePrivacy(draft);
-    CoalitionDefaults.choosePartners(draft);
-    RunDraft sums = DataDefaults.askFirst(draft, query);
-    draft.diagnostics().forEach(sums::tell);
-    return plan(sums, new DefinitionBuilder(sums).build());
-  }
-
   private static Plan plan(RunDraft draft, TrainingRun run) {
     return new Plan(
         run,
-        draft
-            .statistics()
-            .filter(_ -> draft.facts().sums().isEmpty())
-            .map(first -> new DefinitionBuilder(first).build()),
+        draft.facts().histograms().isPresent()
+            ? Optional.empty()
+            : draft.statistics().map(first -> new DefinitionBuilder(first).build()),
         Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
         draft.diagnostics(),
         () -> Pretrained.parameters(draft));

@@ -74,7 +74,8 @@ public final class SettingsText {
                 Figures.count(agents, "agent"),
                 agents == 1 ? "trains" : "train",
                 own.getArchitecture().getNetwork(),
-                own.getArchitecture().getWidth() != null ? own.getArchitecture().getWidth() + " neurons per layer"
+                own.getArchitecture().getWidth() != null
+                    ? own.getArchitecture().getWidth() + " neurons per layer"
                     : Figures.count(run.layout().size(), "parameter"),
                 own.getEvaluation().getPatience() > 0 ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
@@ -93,7 +94,7 @@ public final class SettingsText {
                   ? ", until the model fits the budget."
                   : ", until about %.0f %% of the network is left."
                       .formatted(100 * pruning.getTargetCost()));
-      
+
       case Surgeon.NAME ->
           "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
               + " smaller and faster.";

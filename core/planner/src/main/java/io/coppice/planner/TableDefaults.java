@@ -1,31 +1,27 @@
 package io.coppice.planner;
 
-import io.coppice.engine.nn.Architecture;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.NETWORK;
-import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
-import static io.coppice.run.settings.Settings.WIDTH;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Moments;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
-import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
-import java.util.List;
 import java.util.Optional;
 
 /**
- * Chooses {@code fedavg-table} for a table without noise. Only another model or
- * algorithm leaves that recipe. The algorithm itself refuses other settings that it cannot honour.
+ * Chooses {@code fedavg-table} for a table without noise. Only another model or algorithm leaves
+ * that recipe. The algorithm itself refuses other settings that it cannot honour.
  */
 final class TableDefaults {
 
@@ -92,18 +88,19 @@ final class TableDefaults {
         Diagnostic.warning(
             "not-the-table-recipe",
             "Because you chose another model or algorithm, this table is trained with %s instead of %s, so it may lose accuracy if it is hard.",
-            
             general,
             own));
   }
 
   /**
-   * Whether a draft continues a series of {@code fedavg-table} with that algorithm. Any other run has trained on the held-out
-   * rows.
+   * Whether a draft continues a series of {@code fedavg-table} with that algorithm. Any other run
+   * has trained on the held-out rows.
    */
   static boolean continues(RunDraft draft) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
-    return previous.latest().validatesEachRound() && previous.source().validatesEachRound() && suit(draft);
+    return previous.latest().validatesEachRound()
+        && previous.source().validatesEachRound()
+        && suit(draft);
   }
 
   /**
@@ -114,7 +111,7 @@ final class TableDefaults {
   static void continuing(RunDraft draft, int outputs) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
     TrainingRun earlier = previous.latest().definition();
-    
+
     int before = earlier.getArchitecture().getClasses();
     if (outputs >= 2 * before) {
       // No statistics precede it, so the new classes are taken to be as large as the old ones.

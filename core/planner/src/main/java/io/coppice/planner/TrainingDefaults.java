@@ -91,11 +91,10 @@ public final class TrainingDefaults {
       NoiseDefaults.chooseTraining(draft);
     } else if (facts.simulation().isPresent() && !draft.isPrivate()) {
       choose(draft, own, facts.simulation().get().samples(), own.size() / agents);
-    } else if (facts.statistics().isPresent()) {
+    } else if (facts.histograms().isPresent()) {
       // The statistics count rows, and a window has several.
       int samples =
-          Math.clamp(
-              facts.statistics().get().label().filled() / own.width(), agents, Integer.MAX_VALUE);
+          Math.clamp(facts.histograms().get().rows() / own.width(), agents, Integer.MAX_VALUE);
       choose(draft, own, samples, samples / agents);
     } else {
       int samples = own.size() == 0 ? SMALL : own.size(); // a schema has no rows
@@ -135,13 +134,18 @@ public final class TrainingDefaults {
     if (ofAgent < batch) {
       batch = Math.clamp(data.size() == 0 ? samples : data.size(), 1, batch);
     }
-    // A number to predict allows only half the step size.
-    int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
+    // A number to predict allows only half the step size, and each of many classes gets few
+    // samples.
+    boolean learnsSlowly =
+        data.target().isPresent() || data.classes() > PruningDefaults.MANY_CLASSES;
+    int epochs = areRows(data) && learnsSlowly ? 2 : 1;
     String size = String.format("%,d samples per agent", ofAgent);
     chooseSteps(draft, batch, ofAgent, epochs, size);
     if (areRows(data) && !DataDefaults.hasOtherNetwork(draft)) {
+      // Steps on a squared error are small, so the same decay per step would let the model overfit.
+      int strength = draft.validatesEachRound() && data.target().isPresent() ? 3 : 1;
       double decay =
-          Math.min(LARGEST_DECAY, WeightDecay.ofSamples(samples))
+          Math.min(LARGEST_DECAY, strength * WeightDecay.ofSamples(samples))
               * (draft.validatesEachRound()
                   ? TableDefaults.decayOfClasses(data.classes())
                   : WeightDecay.ofClasses(data.classes()));

@@ -8,7 +8,6 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.data.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.Settings;

@@ -143,7 +143,6 @@ public final class CompactStack {
     return left;
   }
 
-
   /**
    * Returns one value for each active parameter of the full network, 0 for those of cut units.
    *

@@ -81,7 +81,7 @@ public final class Growth {
    * @return a new array of marked parameters
    */
   public static float[] withUnits(float[] parameters, Architecture network, long seed) {
-    
+
     Units units = Units.of(network.stack());
     UnitMasks masks = new UnitMasks(units, network.layout());
     BitSet old = masks.active(Mask.ofNonZero(network.layout(), parameters));

@@ -4,7 +4,6 @@ import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.model.ParameterTensor;
 import io.coppice.engine.model.ParameterTensor.Role;
-import io.coppice.engine.nn.LayerStack;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -65,7 +64,6 @@ public record UnitMasks(Units units, ParameterLayout layout) {
         .findFirst()
         .orElseThrow();
   }
-
 
   /**
    * Returns the mask in which a weight is active if the units that it makes and reads both are.

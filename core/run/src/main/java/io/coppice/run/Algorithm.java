@@ -98,7 +98,9 @@ public interface Algorithm {
   }
 
   /** How many validation sums end the upload of each round. */
-default int validationValues() { return 0; }
+  default int validationValues() {
+    return 0;
+  }
 
   /** Whether the state after a round is worth an evaluation; -1 stands for the initial one. */
   default boolean predictsAfter(RunDefinition run, int round) {

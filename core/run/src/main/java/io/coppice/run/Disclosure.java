@@ -12,8 +12,7 @@ public enum Disclosure {
   SUMS_BY_CLASS,
 
   /**
-   * Counts of a table's values before any preprocessing. They include people whom training leaves
-   * out, so they need a consent and a history of cohorts of their own.
+   * Counts of a table's values before any preprocessing. In a private run, they must have noise.
    */
   RAW_COUNTS
 }

@@ -17,7 +17,6 @@ import io.coppice.learning.training.SoloTrainer;
 import io.coppice.pruning.CostModel;
 import io.coppice.pruning.DecisionRounds;
 import io.coppice.pruning.ReconfigurationSchedule;
-import io.coppice.pruning.UnitMasks;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
@@ -98,8 +97,6 @@ public record RunDefinition(
    */
   private static final double WIDEST_INT16_SUM = 512;
 
-  
-
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
 
@@ -165,9 +162,15 @@ public record RunDefinition(
       return ImportedNetwork.architecture(run);
     }
     List<Integer> input = run.getArchitecture().getInputShape();
-    Architecture network = new Architecture(run.getArchitecture().getNetwork(), input.get(0), input.get(1), input.get(2), run.getArchitecture().getClasses());
-Integer width = run.getArchitecture().getWidth();
-return width == null ? network : network.withHiddenWidth(width);
+    Architecture network =
+        new Architecture(
+            run.getArchitecture().getNetwork(),
+            input.get(0),
+            input.get(1),
+            input.get(2),
+            run.getArchitecture().getClasses());
+    Integer width = run.getArchitecture().getWidth();
+    return width == null ? network : network.withHiddenWidth(width);
   }
 
   /**
@@ -225,6 +228,13 @@ return width == null ? network : network.withHiddenWidth(width);
   /** Whether its sums are {@link Disclosure#RAW_COUNTS}. */
   public boolean countsRawValues() {
     return algorithm().disclosure() == Disclosure.RAW_COUNTS;
+  }
+
+  /** Whether this run has noisy histograms, but the training after it has no noise. */
+  public boolean preparesNoiselessTraining() {
+    return countsRawValues()
+        && hasDifferentialPrivacy()
+        && definition.getPrivacy().getNoiselessTraining();
   }
 
   /** Whether it finds the preprocessing for the training run with an id. */
@@ -323,7 +333,8 @@ return width == null ? network : network.withHiddenWidth(width);
 
   /** Whether agents set rows aside to validate the model, with or without noise. */
   public boolean holdsOut() {
-    return validatesEachRound() || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
+    return validatesEachRound()
+        || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
   }
 
   /** The round of another run that this one continues from, if any. */
@@ -742,9 +753,13 @@ return width == null ? network : network.withHiddenWidth(width);
     return list.stream().mapToDouble(Double::doubleValue).toArray();
   }
 
-  /** The scheduled step size. With {@link #TABLE_ALGORITHM}, it falls linearly to 0 in the second half. */
+  /**
+   * The scheduled step size. With {@link #TABLE_ALGORITHM}, it falls linearly to 0 in the second
+   * half.
+   */
   public double learningRate(int round) {
-    double schedule = validatesEachRound() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
+    double schedule =
+        validatesEachRound() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
     return schedule
         * definition.getTraining().getLearningRate()
         * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));

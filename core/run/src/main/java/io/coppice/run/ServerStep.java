@@ -1,7 +1,7 @@
 package io.coppice.run;
 
-import io.coppice.schemas.RoundValidated;
 import io.coppice.engine.model.Mask;
+import io.coppice.schemas.RoundValidated;
 import java.util.Optional;
 
 /**
@@ -37,7 +37,10 @@ public interface ServerStep {
   /** Resumes from a {@link #checkpoint}. */
   default void restore(float[] checkpoint, Mask mask) {}
 
-  /** What the noisy validation sums have shown up to the round just applied; empty if there were none. */
+  /**
+   * What the noisy validation sums have shown up to the round just applied; empty if there were
+   * none.
+   */
   default Optional<RoundValidated> validation(int round) {
     return Optional.empty();
   }

@@ -115,8 +115,8 @@ final class NextRun {
               RunVerifier.Options.DEFAULT_THREADS);
       trained = replay.model();
       if (earlier.hasDifferentialPrivacy()) { // without noise, a score comes one round later
-view.validation().prove(replay.scores());
-}
+        view.validation().prove(replay.scores());
+      }
       validated =
           earlier.validatesEachRound()
               ? view.validation().near(round.round())

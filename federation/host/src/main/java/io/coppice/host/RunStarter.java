@@ -3,16 +3,13 @@ package io.coppice.host;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
-import io.coppice.common.Shell;
-import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Proposal;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.TableStatistics;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.data.table.SchemaFile;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
@@ -175,17 +172,13 @@ public final class RunStarter {
         options.data(),
         schema.filter(SchemaFile::isFromRows).flatMap(_ -> options.schema()));
     if (plan.statistics().isPresent() && options.dryRun()) {
-      out.printf(
-          "A real start derives the preprocessing from %s of all agents.%n",
-          RunDefinition.hasDifferentialPrivacy(plan.definition())
-              ? "noisy histograms"
-              : "statistics");
+      out.println("A real start derives the preprocessing from histograms of all agents.");
     } else if (plan.statistics().isPresent()) {
-      Facts.Sums sums = ask(plan.statistics().get(), id);
-      if (schema.isPresent() && sums instanceof Facts.Sums.Noisy(var found)) {
+      TableHistograms.Result found = ask(plan.statistics().get(), id);
+      if (schema.isPresent() && RunDefinition.hasDifferentialPrivacy(plan.definition())) {
         checkSchema(found.contradictions(), id);
       }
-      facts = facts.with(sums);
+      facts = facts.with(found);
       plan = RunPlanner.plan(given, facts);
       tell(plan);
     }
@@ -391,24 +384,13 @@ public final class RunStarter {
   }
 
   /** Runs the statistics before the training run with an id, and waits for them. */
-  private Facts.Sums ask(TrainingRun wanted, String id) throws IOException, InterruptedException {
+  private TableHistograms.Result ask(TrainingRun wanted, String id)
+      throws IOException, InterruptedException {
     cluster.createTopics(sizing);
     StatisticsRun statistics = new StatisticsRun(EventLog.of(cluster.config()), out);
-    try {
-      if (RunDefinition.hasDifferentialPrivacy(wanted)) {
-        NoisyHistograms.Result found =
-            statistics.histogramsBefore(id, TrainingRun.newBuilder(wanted), lostIds());
-        tellAboutData(found.proposal().notes());
-        return new Facts.Sums.Noisy(found);
-      }
-      TableStatistics found = statistics.before(id, TrainingRun.newBuilder(wanted), lostIds());
-      tellAboutData(found.proposal().notes());
-      details.printf(
-          "To see the statistics: %s statistics %s%s%n", Shell.coppice(), id, cluster.given());
-      return new Facts.Sums.Exact(found);
-    } catch (UserError | DataFormatException e) {
-      return new Facts.Sums.Failed(e.getMessage());
-    }
+    TableHistograms.Result found = statistics.before(id, TrainingRun.newBuilder(wanted), lostIds());
+    tellAboutData(found.proposal().notes());
+    return found;
   }
 
   /** Only the noisy sums decide this, because a partner's refusal would reveal its data. */

@@ -1,24 +1,11 @@
 package io.coppice.host;
 
 import io.coppice.audit.VerifiedStatistics;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
-import io.coppice.data.Dataset;
-import io.coppice.data.source.Datasets;
-import io.coppice.data.source.Split;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.StatisticsQuery;
-import io.coppice.data.statistics.TableStatistics;
-import io.coppice.planner.DataDefaults;
-import io.coppice.planner.Facts;
-import io.coppice.planner.Overrides;
-import io.coppice.planner.Plan;
-import io.coppice.planner.Purpose;
-import io.coppice.planner.RunPlanner;
-import io.coppice.relay.Coalition;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -26,19 +13,16 @@ import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;
-import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Starts federated statistics, and waits for their result. */
-public record StatisticsRun(EventLog log, PrintWriter out) {
+record StatisticsRun(EventLog log, PrintWriter out) {
 
   /** Agents need a moment to join, which is no news. */
   private static final Duration QUIET = Duration.ofSeconds(10);
@@ -47,53 +31,19 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
   private static final Duration MIN_PATIENCE = Duration.ofMinutes(1);
 
   /**
-   * The definition, without an id, of statistics over the columns of the operator's table.
-   *
-   * @throws UserError if the data are no table, or too few partners have joined
-   */
-  public static TrainingRun.Builder definition(
-      Overrides given,
-      Path data,
-      Optional<String> label,
-      Optional<Coalition> coalition,
-      Consumer<Diagnostic> notes)
-      throws IOException {
-    Optional<String> chosen = label.or(() -> DataDefaults.label(given));
-    Dataset own =
-        UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());
-    if (own.features().isEmpty()) {
-      throw UserError.badInput("--data: %s is not a table; statistics need named columns.", data);
-    }
-    StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
-    Facts facts = Facts.of(Purpose.OPERATOR);
-    Plan plan =
-        RunPlanner.statistics(
-            given,
-            coalition.isPresent() ? facts.with(Roster.members(coalition.get())) : facts,
-            query);
-    plan.diagnostics().forEach(notes);
-    return TrainingRun.newBuilder(plan.definition());
-  }
-
-  /**
    * The statistics for a training run. A repeated command finds those that it has started.
    *
    * @param lost ids that partners refuse
    * @throws UserError if there are none, and will be none
    */
-  TableStatistics before(String training, TrainingRun.Builder wanted, Set<String> lost)
+  TableHistograms.Result before(String training, TrainingRun.Builder wanted, Set<String> lost)
       throws InterruptedException {
-    return statistics(findOrDefine(training, wanted, lost));
-  }
-
-  /** Like {@link #before}, but returns noisy histograms for a run with differential privacy. */
-  NoisyHistograms.Result histogramsBefore(
-      String training, TrainingRun.Builder wanted, Set<String> lost) throws InterruptedException {
     RunDefinition run = findOrDefine(training, wanted, lost);
     String agents = await(run);
-    NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
+    TableHistograms.Result found = VerifiedStatistics.histograms(log, run);
     out.printf(
-        "The noisy histograms are verified: about %,d people from %s.%n", found.people(), agents);
+        "The %shistograms are verified: %s from %s.%n",
+        run.isPrivate() ? "noisy " : "", Histograms.size(run, found), agents);
     return found;
   }
 
@@ -114,38 +64,15 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
       }
     }
     if (ids.contains(training)) {
-      throw UserError.failed("Run %s was defined without these statistics.", training);
+      throw UserError.badInput(
+          "Run %s already exists, with another schema or other partners: choose another id with --run.",
+          training);
     }
-    String id = Statistics.idBefore(training);
+    String id = Histograms.idBefore(training);
     for (int attempt = 2; ids.contains(id) || lost.contains(id); attempt++) {
-      id = Statistics.idBefore(training) + "-" + attempt;
+      id = Histograms.idBefore(training) + "-" + attempt;
     }
-    return define(wanted.setRunId(id));
-  }
-
-  /**
-   * Defines the run, and blocks until its result is verified.
-   *
-   * @throws UserError if an agent stays away; the run is then finished
-   */
-  public TableStatistics start(TrainingRun.Builder wanted) throws InterruptedException {
-    return statistics(define(wanted));
-  }
-
-  private RunDefinition define(TrainingRun.Builder wanted) throws InterruptedException {
-    TrainingRun run = wanted.setCreatedAt(Instant.now()).build();
-    if (log.find(Optional.of(run.getRunId())).isPresent()) {
-      throw UserError.badInput("Run %s already exists: choose another id.", run.getRunId());
-    }
-    return log.define(run);
-  }
-
-  private TableStatistics statistics(RunDefinition run) throws InterruptedException {
-    String agents = await(run);
-    TableStatistics found = VerifiedStatistics.of(log, run);
-    out.printf(
-        "The statistics are verified: %s of %s.%n", Figures.count(found.rows(), "row"), agents);
-    return found;
+    return log.define(wanted.setRunId(id).setCreatedAt(Instant.now()).build());
   }
 
   /** Returns who has contributed, such as "3 agents". */
@@ -189,7 +116,8 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
       if (patience(view).filter(most -> still.compareTo(most) > 0).isPresent()) {
         log.command(view.run().id(), RunAction.FINISH, "not all agents take part", "");
         String why = status + " " + RunStatus.silence(view);
-        throw UserError.failed("There are no statistics. %s", why.strip());
+        throw UserError.failed(
+            "No training was started, because there are no statistics. %s", why.strip());
       }
       if (still.compareTo(QUIET) > 0 && !status.equals(told)) {
         out.println(status);

@@ -131,7 +131,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       writer = openWriter;
       follower = openFollower;
       memory = KeeperMemory.read(file).orElse(null);
-      
+
       verifier = identity.verifies() ? new LiveVerifier(log, run) : null;
       while (!stopped && !isFinished()) {
         follower.poll(POLL);

@@ -666,6 +666,11 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     @Override
+    public int cohort() {
+      return data.cohort();
+    }
+
+    @Override
     public AgentData samplesFor(RunDefinition run) throws InterruptedException {
       sayOnce(run.digest(), Diagnostic.info(announcement(run) + " " + data.aboutAge()));
       detail("Its preprocessing is in " + home.file(PreprocessingConsent.file(run)) + ".");

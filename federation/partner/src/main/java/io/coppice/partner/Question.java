@@ -25,8 +25,7 @@ public sealed interface Question {
 
   /**
    * On the first day: does the owner take part in the private runs of these partners? Without a
-   * trainer, a yes also covers validation sums, and the default recipe of runs on
-   * tables.
+   * trainer, a yes also covers validation sums, and the default recipe of runs on tables.
    *
    * @param limit the epsilon of all runs together; 0 if the first run with noise will ask for one
    * @param trustsOperator whether runs without noise may have any settings and weights
@@ -64,7 +63,8 @@ public sealed interface Question {
   /**
    * Does the owner take part in this run, which has no noise?
    *
-   * @param isStatistics whether a yes also covers one training with the default settings
+   * @param isStatistics whether it has only the noisy histograms before such a run. A yes then also
+   *     covers one training with the default settings
    * @param concerns why it needs a yes
    * @param settings those that differ from the defaults, such as {@code training.batch 5000}
    * @param preprocessing present if a yes also covers a new one

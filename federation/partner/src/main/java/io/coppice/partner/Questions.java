@@ -202,7 +202,14 @@ final class Questions {
         case KEEPERS -> askKeepers(run, ask.partners());
         case PREPROCESSING -> askPreprocessing(run);
         case NETWORK -> askNetwork(run, ask.state());
-        case RUN -> askRun(run);
+        case HISTOGRAMS -> askRecipe(run);
+        case RUN -> {
+          if (run.hasDifferentialPrivacy()) {
+            askLimit(run);
+          } else {
+            askRecipe(run);
+          }
+        }
       }
     }
   }
@@ -276,25 +283,28 @@ final class Questions {
         yes -> consent.rememberRun(run, yes));
   }
 
-  private void askRun(RunDefinition run) {
+  private void askRecipe(RunDefinition run) {
     ConsentState state = consent.state();
-    List<?> subject = List.of(Subject.RUN, run.digest());
-    if (!run.hasDifferentialPrivacy()) {
-      askOnce(
-          subject,
-          new Question.Recipe(
-              run.id(),
-              run.countsRawValues(),
-              state.runs().concerns(run, state.terms()),
-              state.runs().unusualSettings(run),
-              Optional.of(preprocessing(run)).filter(_ -> state.preprocessing().needsYes(run))),
-          yes -> consent.rememberRun(run, yes));
-      return;
-    }
-    String neededLimit = state.runs().neededLimit(run).orElseThrow();
+    // Noise alone has covered the differences of histograms, but a yes also covers the training.
+    boolean showsPreprocessing =
+        state.preprocessing().needsYes(run)
+            || (run.countsRawValues() && !state.preprocessing().differences(run).isEmpty());
+    askOnce(
+        List.of(Subject.RUN, run.digest()),
+        new Question.Recipe(
+            run.id(),
+            run.countsRawValues(),
+            state.runs().concerns(run, state.terms()),
+            state.runs().unusualSettings(run),
+            showsPreprocessing ? Optional.of(preprocessing(run)) : Optional.empty()),
+        yes -> consent.rememberRun(run, yes));
+  }
+
+  private void askLimit(RunDefinition run) {
+    String neededLimit = consent.state().runs().neededLimit(run).orElseThrow();
     double needed = Double.parseDouble(neededLimit);
     askOnce(
-        List.of(subject, needed),
+        List.of(Subject.RUN, run.digest(), needed),
         new Question.Limit(run.id(), limit(), needed),
         yes -> {
           if (!yes) {

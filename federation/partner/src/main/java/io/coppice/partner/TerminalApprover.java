@@ -1,8 +1,8 @@
 package io.coppice.partner;
 
-import io.coppice.planner.Recipe;
 import io.coppice.consent.RunConsent;
 import io.coppice.data.Notation;
+import io.coppice.planner.Recipe;
 import io.coppice.run.privacy.GaussianAccountant;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -111,7 +111,9 @@ public final class TerminalApprover implements Approver {
 
   private String explain(Question.Recipe run) {
     run.preprocessing().ifPresent(this::explain);
-    out.printf("%nRun %s has no differential privacy, and needs your consent:%n", run.run());
+    out.printf(
+        "%nRun %s %s differential privacy, and needs your consent:%n",
+        run.run(), run.isStatistics() ? "prepares a training without" : "has no");
     for (RunConsent.Concern concern : run.concerns()) {
       out.println("  * " + sentence(concern, run));
     }
@@ -124,7 +126,13 @@ public final class TerminalApprover implements Approver {
 
   private static String sentence(RunConsent.Concern concern, Question.Recipe run) {
     return switch (concern) {
-      case NO_NOISE, BUDGET -> "You require differential privacy. A yes makes one exception.";
+      case NO_NOISE, BUDGET ->
+          "You require differential privacy. A yes makes one exception."
+              + (run.isStatistics()
+                  ? "\n    The histograms before the training have noise, and spend a part of your privacy budget."
+                  : "");
+      case RECOUNT ->
+          "It counts the same people again, outside your privacy budget. Each repeat weakens the noise of the histograms.";
       case SETTINGS ->
           "It differs from the default settings: "
               + String.join(", ", run.settings())
@@ -201,7 +209,7 @@ public final class TerminalApprover implements Approver {
     if (!first.hasTrainer()) {
       out.print(
           """
-            * For a table, statistics such as the count of each category, encrypted in the same way.
+            * For a table, histograms of its numbers and classes, with noise, encrypted in the same way.
             * Likewise the model's mean errors, also on a part of your rows that is held out for validation.
             * The operator can learn the columns, classes and categories that are shown above.
           """);

@@ -266,7 +266,6 @@ final class RunPublisher extends RunWorker {
     if (mask != null) {
       mask.setDigest(ContentDigest.of(mask));
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);
-      
     }
     for (CheckpointShard shard : checkpoint) {
       writer.sendByShard(
@@ -326,7 +325,6 @@ final class RunPublisher extends RunWorker {
       }
     }
   }
-
 
   /** After a restart, the rounds since the checkpoint are folded again. */
   private void publishOnce(SpecificRecord event) {

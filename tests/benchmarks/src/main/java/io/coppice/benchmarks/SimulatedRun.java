@@ -28,7 +28,6 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
-import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
@@ -70,9 +69,7 @@ final class SimulatedRun {
    */
   SimulatedRun(RunDefinition run, RandomGenerator random) {
     Preconditions.checkArgument(
-        run.isPrivate()
-            
-            && run.definition().getModel() == null,
+        run.isPrivate() && run.definition().getModel() == null,
         "Only private runs of built-in networks are simulated.");
     this.run = run;
     this.random = random;
@@ -108,9 +105,7 @@ final class SimulatedRun {
     float[] initial = run.initialParameters();
     fold.onMask(mask(0, policy.initialMask(run, initial)).build());
     fold.restore(0, 0, initial);
-    for (int round = 0;
-        round <= run.lastRound();
-        round++) {
+    for (int round = 0; round <= run.lastRound(); round++) {
       List<ClientUpdate> updates = new ArrayList<>();
       for (ClientWork agent : agents) {
         // Only the work of open runs asks its turn for anything.
@@ -134,8 +129,8 @@ final class SimulatedRun {
                 .setDecision(decision.changesSince(fold.mask()))
                 .setFigures(decision.toLog())
                 .build());
-        }
-fold.validation().ifPresent(validation::take);
+      }
+      fold.validation().ifPresent(validation::take);
       models.add(fold.model());
     }
   }

@@ -1,7 +1,5 @@
 package io.coppice.benchmarks;
 
-import java.util.Comparator;
-import java.util.Collections;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
@@ -24,11 +22,14 @@ import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -221,12 +222,15 @@ public final class TableBenchmark implements Callable<Integer> {
   }
 
   /**
-   * What {@code data check --write-schema} writes at the largest site, with wider ranges. Those without negative
-   * numbers get none.
+   * What {@code data check --write-schema} writes at the largest site, with wider ranges. Those
+   * without negative numbers get none.
    */
   static SchemaFile schema(Path table, double widening) throws IOException {
     Dataset rows = Datasets.open(table, Split.TRAIN).labelled();
-    int[] largestSite = Collections.max(Partitioners.parse(BY_SITE).sites(rows).values(), Comparator.comparingInt(site -> site.length));
+    int[] largestSite =
+        Collections.max(
+            Partitioners.parse(BY_SITE).sites(rows).values(),
+            Comparator.comparingInt(site -> site.length));
     SchemaInference guess = new SchemaInference(rows.subset(largestSite));
     String lines =
         Pattern.compile("range: \\[(.+?), (.+?)]")
@@ -265,8 +269,9 @@ public final class TableBenchmark implements Callable<Integer> {
       throws InterruptedException {
     SplittableRandom random = new SplittableRandom(seed);
     List<AgentData> shares = data.share(data.plan().definition());
-    if (given.hasDifferentialPrivacy() && data.statistics().isPresent()) {
-      RunDefinition counting = RunDefinition.of(data.statistics().orElseThrow(), 0);
+    Optional<TrainingRun> histograms = data.plan().statistics();
+    if (histograms.isPresent()) {
+      RunDefinition counting = RunDefinition.of(histograms.get(), 0);
       RunModel counts = new SimulatedRun(counting, random).train(shares).model();
       data.take(Histograms.read(counting, SumAlgorithm.totals(counting, counts)));
     }

@@ -122,9 +122,7 @@ public record ExplanationText(PrintWriter out) {
     if (decision.proposedBy() != null) {
       line("proposed", "by %s in initial pruning", decision.proposedBy());
     } else {
-      line(
-          "policy",
-          "%s, stopped by %s", policy, decision.stopReason());
+      line("policy", "%s, stopped by %s", policy, decision.stopReason());
     }
     decision.figures().forEach((name, value) -> line("", "%s %s", name, number(value)));
     line(
@@ -172,7 +170,6 @@ public record ExplanationText(PrintWriter out) {
     }
     table.print(out);
   }
-
 
   private static String text(Recomputation recomputation) {
     return switch (recomputation.outcome()) {

@@ -116,7 +116,7 @@ public final class Comparison {
 
   private void trainAll(Federation federation) throws InterruptedException {
     Plan first = data.plan();
-    if (first.statistics().isPresent()) { // only noisy ones; others were computed ahead
+    if (first.statistics().isPresent()) {
       List<Diagnostic> told = data.notes(first);
       federation.collectStatistics(
           data, data.share(first.definition()), "comparison", "--out", out);
@@ -179,7 +179,7 @@ public final class Comparison {
       throw UserError.badInput(
           "--policies: none of them cuts to a budget; add units, or leave the budget out.");
     }
-    
+
     for (double accuracy : options.accuracies) {
       if (!(accuracy > 0 && accuracy <= 1)) {
         throw UserError.badInput(

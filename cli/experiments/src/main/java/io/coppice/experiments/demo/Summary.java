@@ -148,7 +148,7 @@ record Summary(
 
   private static void print(RunView view, MaskSize mask, PrintWriter out) {
     Integer width = view.run().definition().getArchitecture().getWidth();
-if (width != null && mask.density() == 1) {
+    if (width != null && mask.density() == 1) {
       out.printf(
           "The network has %d neurons per layer, and %s parameters.%n",
           width, count(mask.activeParameters()));

@@ -56,7 +56,7 @@ public final class DiskSpace {
     agents += run.isPrivate() ? run.keepers().size() : 0; // each uploads as much as an agent
     double rounds = settings.getRounds();
     double uploads =
-         IntStream.rangeClosed(0, run.lastRound()).filter(run::uploadsImportanceIn).count();
+        IntStream.rangeClosed(0, run.lastRound()).filter(run::uploadsImportanceIn).count();
     double checkpoints = 1 + uploads + rounds / settings.getCheckpointEvery();
 
     double bytesPerParameter =

@@ -28,8 +28,9 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.SettingsText;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.run.AgentData;
+import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.SharedReader;
 import io.coppice.run.settings.Settings;
@@ -157,8 +158,8 @@ public final class Federation implements AutoCloseable {
 
   /**
    * Runs the statistics that the data need, as a coalition does, so that the log proves the columns
-   * of the training. Noisy results go into the data's plans. Once a training has begun, they are
-   * only read.
+   * of the training. The results go into the data's plans. Once a training has begun, they are only
+   * read.
    *
    * @param training the id of the run that follows
    * @param option that names the directory of the log
@@ -167,13 +168,13 @@ public final class Federation implements AutoCloseable {
   public void collectStatistics(
       LocalData data, List<AgentData> shares, String training, String option, PrintWriter out)
       throws InterruptedException {
-    Optional<TrainingRun> wanted = data.statistics();
+    Optional<TrainingRun> wanted = data.plan().statistics();
     if (wanted.isEmpty()) {
       return;
     }
     Optional<RunDefinition> newest = log.find(Optional.empty());
     if (newest.map(RunDefinition::countsRawValues).orElse(true)) {
-      String id = newest.map(RunDefinition::id).orElse(Statistics.idBefore(training));
+      String id = newest.map(RunDefinition::id).orElse(Histograms.idBefore(training));
       RunDefinition run =
           define(
               TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build(),
@@ -190,7 +191,7 @@ public final class Federation implements AutoCloseable {
     // A log without histograms has a run with other settings, which defining it will say.
     for (RunDefinition run : log.runs()) {
       if (run.countsRawValues()
-          && run.hasDifferentialPrivacy()
+          && run.dataSpec().equals(LogData.read(wanted.get()))
           && data.plan().statistics().isPresent()) {
         data.take(VerifiedStatistics.histograms(log, run));
       }

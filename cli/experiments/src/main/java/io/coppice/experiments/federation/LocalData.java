@@ -8,18 +8,14 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.Feature;
 import io.coppice.data.Notes;
-import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.PartitionFile;
 import io.coppice.data.partition.Partitioner;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.StatisticsQuery;
-import io.coppice.data.statistics.TableStatistics;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.data.table.SchemaFile;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.host.HostServices;
@@ -33,7 +29,6 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.planner.Simulation;
 import io.coppice.planner.TrainingDefaults;
 import io.coppice.run.AgentData;
-import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
@@ -52,7 +47,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Random;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -65,8 +59,6 @@ public final class LocalData {
 
   /** Remembers the data of a directory's runs: they are no part of a run's definition. */
   private static final String FILE = "data.txt";
-
-  private static final int OPERATOR_ROWS = 300;
 
   /**
    * The options on data.
@@ -94,7 +86,7 @@ public final class LocalData {
   private Facts facts;
 
   /** The result of the statistics of all agents, once it is known. */
-  private Optional<Facts.Sums> sums = Optional.empty();
+  private Optional<TableHistograms.Result> histograms = Optional.empty();
 
   /**
    * Reads the data.
@@ -112,32 +104,20 @@ public final class LocalData {
                 options.path(),
                 DataDefaults.label(given),
                 data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
-    anticipateStatistics();
+    limitFacts();
   }
 
   /** Returns these data for a run without noise. No file is read again. */
   public LocalData withoutNoise(Purpose purpose) {
     LocalData plain = new LocalData(options, given.withoutNoise(), purpose, () -> parts);
-    plain.anticipateStatistics();
+    plain.limitFacts();
     return plain;
   }
 
-  /** Limits the facts to what an operator would know, and computes exact statistics ahead. */
-  private void anticipateStatistics() {
+  /** Limits the facts to what an operator would know. */
+  private void limitFacts() {
     Plan first = plan();
-    if (first.statistics().isPresent() && given.hasDifferentialPrivacy()) {
-      Dataset own = operatorRows();
-      DataSpec all = facts.data().orElseThrow().proposed();
-      facts =
-          facts.with(new Facts.Data(own, completed(UserError.reading("--data", own::spec), all)));
-      notes.add(
-          Diagnostic.info(
-              "As in a coalition, only %,d rows%s stand for the operator's table. Its schema lists all columns and categories.",
-              own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
-    } else if (first.statistics().isPresent()) {
-      sums = Optional.of(sumAhead(first.statistics().get()));
-    }
-    if (given.isPrivate() && statistics().isEmpty()) {
+    if (given.isPrivate() && first.statistics().isEmpty()) {
       // Without statistics, an operator knows only the size of its own data.
       facts =
           facts.with(
@@ -146,75 +126,15 @@ public final class LocalData {
     }
   }
 
-  /**
-   * What a sample suggests, with the classes, categories and further columns that a schema would
-   * list.
-   */
-  private static DataSpec completed(DataSpec sample, DataSpec all) {
-    DataSpec spec =
-        all.withColumns(
-            all.columns().stream()
-                .map(
-                    column ->
-                        column instanceof Feature.Number number
-                            ? sample.columns().stream()
-                                .filter(own -> own.name().equals(column.name()))
-                                .findFirst()
-                                .orElseGet(() -> rangeOf(number))
-                            : column)
-                .toList());
-    return sample.target().map(spec::predicting).orElse(spec);
-  }
-
-  private static Feature rangeOf(Feature.Number column) {
-    return column
-        .ramps()
-        .map(PiecewiseLinearEncoding::knots)
-        .map(
-            knots ->
-                Feature.Number.ofRange(column.name(), knots.getFirst(), knots.getLast())
-                    .withGaps(column.gaps()))
-        .orElse(column);
-  }
-
   /** Plans from a schema alone, like an operator without rows. */
   public void startFrom(SchemaFile schema) {
     facts = facts.with(new Facts.Data(schema.table(), schema.spec()));
-    sums =
-        RunPlanner.plan(given, facts)
-            .statistics()
-            .filter(_ -> !given.hasDifferentialPrivacy())
-            .map(this::sumAhead);
   }
 
-  private Dataset operatorRows() {
-    Dataset site =
-        trainBySite().values().stream()
-            .filter(one -> one.size() >= DisclosureLimits.MIN_SAMPLES)
-            .max(Comparator.comparing(Dataset::size))
-            .orElse(train);
-    List<Integer> rows = IntStream.range(0, site.size()).boxed().collect(Collectors.toList());
-    Collections.shuffle(
-        rows, new Random(given.get(Settings.SEED).map(String::valueOf).orElse("").hashCode()));
-    return site.subset(rows.stream().limit(OPERATOR_ROWS).mapToInt(row -> row).sorted().toArray());
-  }
-
-  /** Takes the result of noisy {@link #statistics}, which nobody can compute ahead. */
-  public void take(NoisyHistograms.Result found) {
-    sums = Optional.of(new Facts.Sums.Noisy(found));
+  /** Takes the result of the {@link Plan#statistics}. */
+  public void take(TableHistograms.Result found) {
+    histograms = Optional.of(found);
     notes.addAll(found.proposal().notes());
-  }
-
-  /** Computes the result of the statistics ahead, so that mistakes show before a broker starts. */
-  private Facts.Sums sumAhead(TrainingRun asked) {
-    try {
-      TableStatistics found =
-          new StatisticsQuery(LogData.read(asked)).ask(split(asked), given.isPrivate());
-      notes.addAll(found.proposal().notes());
-      return new Facts.Sums.Exact(found);
-    } catch (DataFormatException e) {
-      return new Facts.Sums.Failed(e.getMessage());
-    }
   }
 
   /** In a private run, each share of the data belongs to a partner with one agent. */
@@ -282,7 +202,7 @@ public final class LocalData {
     this.given = given;
     if (!given.trainsNetwork()) {
       throw UserError.badInput(
-          "algorithm is %s, which trains no network; leave it out, and read a table's statistics afterwards with 'coppice statistics --dir'.",
+          "algorithm is %s, which trains no network; leave it out.",
           given.get(Settings.ALGORITHM).orElseThrow());
     }
     this.options = options;
@@ -398,21 +318,12 @@ public final class LocalData {
 
   /** What the planner needs to know about these data and agents. */
   public Facts facts() {
-    return sums.map(facts::with).orElse(facts);
+    return histograms.map(facts::with).orElse(facts);
   }
 
   /** The plan for the settings that the data were read for. */
   public Plan plan() {
     return RunPlanner.plan(given, facts());
-  }
-
-  /**
-   * The run that gives the columns, even if its result was computed ahead; none if it would fail.
-   */
-  public Optional<TrainingRun> statistics() {
-    return sums.orElse(null) instanceof Facts.Sums.Failed
-        ? Optional.empty()
-        : RunPlanner.plan(given, facts).statistics();
   }
 
   /**

@@ -9,8 +9,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.engine.model.Mask;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
@@ -433,8 +432,8 @@ class DefinitionsTest {
             Digests.brief(ContentDigest.of(run)));
   }
 
-  private static NoisyHistograms.Result histograms(Dataset own, int partners) {
-    return new NoisyHistograms.Result(own.proposal(), (long) partners * own.size(), 2, List.of());
+  private static TableHistograms.Result histograms(Dataset own, int partners) {
+    return new TableHistograms.Result(own.proposal(), (long) partners * own.size(), 2, List.of());
   }
 
   private static Map<String, NoiseTerms> terms(NoiseTerms.Need need) {

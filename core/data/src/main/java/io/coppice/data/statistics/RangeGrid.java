@@ -11,17 +11,21 @@ import java.util.function.DoubleUnaryOperator;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
-/** The cells of a noisy histogram for a column of which only a range is known. */
+/** The cells of a histogram for a column of which only a range is known. */
 /*
  * The range may be far too wide, and the values may have a long tail. So cells have equal widths,
  * but shrink geometrically towards 0. Most of them then hold nothing but noise. A scan statistic
  * finds the intervals with people, and a monotone fit of the cumulative counts smooths them.
+ * A range from one site may also be too narrow, so ever wider cells follow on both sides.
  *
  * Partners repeat all this to check a definition, so no constant may change.
  */
-final class RangeGrid implements NoisyHistograms.Grid {
+final class RangeGrid {
 
   private static final int MAX_STEPS = 64;
+
+  /** The edges outside the range, as their distance from it in widths of the range. */
+  private static final List<Double> OUTER = List.of(0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 64.0);
 
   /** In steps of the grid. */
   private static final List<Double> NEAR_ZERO =
@@ -51,6 +55,11 @@ final class RangeGrid implements NoisyHistograms.Grid {
 
   private final double[] edges;
 
+  /** The first and the last cell inside the range. */
+  private final int first;
+
+  private final int last;
+
   /**
    * @param scale turns a number of the range into the unit of the counted values; ascending
    */
@@ -69,10 +78,15 @@ final class RangeGrid implements NoisyHistograms.Grid {
     DoubleStream fine =
         NEAR_ZERO.stream().flatMapToDouble(part -> DoubleStream.of(-part * step, part * step));
 
+    double width = high - low;
+    DoubleStream inside = DoubleStream.concat(even, fine).filter(edge -> edge > low && edge < high);
+    DoubleStream outside =
+        OUTER.stream()
+            .flatMapToDouble(part -> DoubleStream.of(low - part * width, high + part * width));
     TreeMap<Float, Double> cells =
-        new TreeMap<>(Map.of(Float.NEGATIVE_INFINITY, scale.applyAsDouble(low)));
-    DoubleStream.concat(even, fine)
-        .filter(edge -> edge > low && edge < high)
+        new TreeMap<>(
+            Map.of(Float.NEGATIVE_INFINITY, scale.applyAsDouble(low - OUTER.getLast() * width)));
+    DoubleStream.concat(inside, outside)
         .map(scale)
         .forEach(edge -> cells.put((float) edge + 0f, edge));
     // Flags, zeros and limits are frequent, so each gets a cell without width.
@@ -89,53 +103,69 @@ final class RangeGrid implements NoisyHistograms.Grid {
     edges =
         DoubleStream.concat(
                 cells.values().stream().mapToDouble(edge -> edge),
-                DoubleStream.of(scale.applyAsDouble(high)))
+                DoubleStream.of(cells.lastEntry().getValue()))
             .toArray();
+    first = cell((float) scale.applyAsDouble(low));
+    last = cell((float) scale.applyAsDouble(high));
   }
 
-  @Override
-  public int length() {
+  int length() {
     return starts.length;
   }
 
-  @Override
-  public int cell(float value) {
+  int cell(float value) {
     int found = Arrays.binarySearch(starts, value + 0f); // not -0
     return found >= 0 ? found : -found - 2;
   }
 
-  @Override
-  public double outside(double[] counts) {
-    return counts[0] + counts[length() - 1];
+  /** The people outside the range, in the cells that stand out from the noise. */
+  double outside(double[] counts, double spread) {
+    return IntStream.range(0, length())
+        .filter(cell -> isOutside(cell) && counts[cell] > FIRST * spread)
+        .mapToDouble(cell -> counts[cell])
+        .sum();
   }
 
-  @Override
-  public SortedMap<Double, Long> values(double[] counts, double spread) {
+  private boolean isOutside(int cell) {
+    return cell < first || cell > last;
+  }
+
+  /** People by value, from the counts by cell and the deviation of their noise. */
+  SortedMap<Double, Long> values(double[] counts, double spread) {
     SortedMap<Double, Long> values = new TreeMap<>();
     double[] below = cumulative(counts, occupied(counts, spread));
     long given = 0;
     for (int cell = 0; cell < length(); cell++) {
+      double width = holdsOneNumber(cell, counts, spread) ? 0 : edges[cell + 1] - edges[cell];
       for (int place = 0; place < PLACES; place++) {
         long due = Math.round(below[cell] + (below[cell + 1] - below[cell]) * (place + 1) / PLACES);
         if (due > given) {
-          values.merge(
-              edges[cell] + (edges[cell + 1] - edges[cell]) * (place + 0.5) / PLACES,
-              due - given,
-              Long::sum);
+          values.merge(edges[cell] + width * (place + 0.5) / PLACES, due - given, Long::sum);
           given = due;
         }
       }
     }
-    double low = edges[0];
-    double high = edges[length()];
+    double low = edges[first];
+    double high = edges[last];
     if (values.size() > 1) {
       double tail = (values.lastKey() - values.firstKey()) / 2;
-      low = Math.max(low, values.firstKey() - tail);
-      high = Math.min(high, values.lastKey() + tail);
+      low = Math.clamp(low, values.firstKey() - tail, values.firstKey());
+      high = Math.clamp(high, values.lastKey(), values.lastKey() + tail);
     }
     values.merge(low, IN_TAIL, Long::sum);
     values.merge(high, IN_TAIL, Long::sum);
     return values;
+  }
+
+  /**
+   * Whether a cell's people seem to share the whole number at its start. More knots there would
+   * only repeat an input.
+   */
+  private boolean holdsOneNumber(int cell, double[] counts, double spread) {
+    return !isOutside(cell)
+        && edges[cell] == Math.rint(edges[cell])
+        && edges[cell + 1] < edges[cell] + 1
+        && counts[cell] > APART * Math.max(spread, counts[cell + 1]);
   }
 
   /** Takes the most significant interval of the remaining cells, as long as there is one. */
@@ -161,6 +191,10 @@ final class RangeGrid implements NoisyHistograms.Grid {
         }
       }
       if (best == 0) {
+        // Far outside, a false count would ruin the deviation.
+        IntStream.range(0, length())
+            .filter(cell -> isOutside(cell) && counts[cell] < APART * spread)
+            .forEach(found::clear);
         return found;
       }
       found.set(bestFrom, bestTo);

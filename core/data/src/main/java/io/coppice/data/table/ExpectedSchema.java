@@ -10,12 +10,10 @@ import io.coppice.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
@@ -196,11 +194,7 @@ public final class ExpectedSchema {
    *     privacy, because one record can make a class frequent
    */
   public List<SchemaDifference> differences(DataSpec spec, boolean isStrict) {
-    return differences(spec, isStrict, isStrict, true);
-  }
 
-  private List<SchemaDifference> differences(
-      DataSpec spec, boolean isStrict, boolean setsClasses, boolean setsWords) {
     List<SchemaDifference> found = new ArrayList<>();
     Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
     if (named.isPresent() && label.isPresent() && !named.equals(label)) {
@@ -212,7 +206,7 @@ public final class ExpectedSchema {
       compare(named.get(), spec.target().isPresent(), found);
     }
     named.ifPresent(column -> noteIfNew(column, found));
-    if (setsClasses && spec.target().isEmpty()) {
+    if (isStrict && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
       lacking.removeIf(new Vocabulary(spec.classes())::contains);
       if (!lacking.isEmpty()) {
@@ -226,20 +220,10 @@ public final class ExpectedSchema {
         && !spec.labelGaps().stream().allMatch(named.get().missingValues()::contain)) {
       found.add(new SchemaDifference.LabelGaps(spec.labelGaps()));
     }
-    // Statistics count absent and unread columns as missing.
-    List<Feature> read =
-        spec.columns().stream()
-            .filter(
-                c ->
-                    setsWords
-                        || find(c.name())
-                            .map(own -> kinds.get(own) != Kind.UNREAD)
-                            .orElse(isNeeded(c)))
-            .toList();
-    for (Feature feature : read) {
+
+    for (Feature feature : spec.columns()) {
       find(feature.name()).ifPresent(column -> noteIfNew(column, found));
       find(feature.name())
-          .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
           .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
     }
     long readable =
@@ -248,26 +232,10 @@ public final class ExpectedSchema {
             .map(kinds::get)
             .filter(kind -> kind == Kind.NUMBERS || kind == Kind.WORDS)
             .count();
-    if (isStrict && 2 * read.size() < readable) {
-      found.add(new SchemaDifference.FewColumns(read.size()));
+    if (isStrict && 2 * spec.columns().size() < readable) {
+      found.add(new SchemaDifference.FewColumns(spec.columns().size()));
     }
     return found;
-  }
-
-  /**
-   * Lists how a run of statistics reads the data in another way. Its sums will tell the classes,
-   * and which columns have words.
-   */
-  public List<SchemaDifference> differencesOfStatistics(DataSpec spec) {
-    return differences(spec, true, false, false);
-  }
-
-  /**
-   * Lists how a run after statistics reads the data in another way. They may have found that
-   * numbers are words, such as postal codes.
-   */
-  public List<SchemaDifference> differencesAfterStatistics(DataSpec spec) {
-    return differences(spec, true, true, false);
   }
 
   private Optional<Column> find(String name) {
@@ -300,63 +268,10 @@ public final class ExpectedSchema {
    * @throws DataFormatException if one is missing
    */
   public void checkTitles(DataSpec spec) {
-    checkTitles(spec, spec.columns());
-  }
 
-  private void checkTitles(DataSpec spec, List<Feature> needed) {
     data.checkColumns(spec);
     TableSamples.of(data)
-        .ifPresent(rows -> needed.forEach(one -> rows.needed(one, spec.columns())));
+        .ifPresent(rows -> spec.columns().forEach(column -> rows.needed(column, spec.columns())));
     TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
-  }
-
-  /**
-   * Checks the column titles of a run of statistics, which may go without columns of words. It
-   * needs one known class: otherwise the training would learn {@code 0} and {@code 1} as further
-   * classes.
-   */
-  public void checkTitlesOfStatistics(DataSpec spec) {
-    // With a column to spare, another title is likely. Training would drop the column for all.
-    Set<Column> spare = new HashSet<>(kinds.keySet());
-    spare.removeIf(column -> !Set.of(Kind.WORDS, Kind.CODES).contains(kinds.get(column)));
-    spec.columns().forEach(feature -> find(feature.name()).ifPresent(spare::remove));
-    Optional<Column> named = table.flatMap(rows -> ClassColumn.byTitle(rows, spec.label()));
-    named.ifPresent(spare::remove);
-    checkTitles(
-        spec,
-        spec.columns().stream()
-            .filter(
-                c -> isNeeded(c) || (!spare.isEmpty() && !table.orElseThrow().isHidden(c.name())))
-            .toList());
-    spec.columns().forEach(this::checkCodes);
-    List<String> own = named.map(words::get).orElse(List.of());
-    if (spec.target().isEmpty()
-        && own.size() > 1
-        && !spec.classes().isEmpty()
-        && own.stream().noneMatch(new Vocabulary(spec.classes())::contains)) {
-      throw new DataFormatException(
-          "%s has none of the run's classes, which are %s.%s",
-          table.orElseThrow().file(),
-          DataSpec.listed(spec.classes()),
-          data.samples().adviceOnClasses(spec));
-    }
-  }
-
-  /** Without the owner's word, all codes of such a column would become "other". */
-  private void checkCodes(Feature feature) {
-    Optional<Column> column = find(feature.name()).filter(own -> kinds.get(own) == Kind.NUMBERS);
-    if (feature instanceof Feature.Category codes
-        && codes.declared()
-        && codes.values().size() > 1
-        && column.filter(table.orElseThrow()::mayHavePseudonyms).isPresent()) {
-      throw new DataFormatException(
-          "The run reads the numbers of %s as codes, but they could be pseudonyms. If they identify nobody, add 'schema: {%1$s: category}' to %s.",
-          column.orElseThrow().title(), TableOptions.FILE);
-    }
-  }
-
-  /** Statistics ask for numbers only if the first table uses them, so a wrong title is likely. */
-  private static boolean isNeeded(Feature column) {
-    return column instanceof Feature.Number;
   }
 }

@@ -93,9 +93,7 @@ public final class MappingAdvice {
             && (!number.isScaled() || Math.abs(mean - number.mean()) < number.deviation());
       }
       case Feature.Category(String _, List<String> values, _, _) ->
-          values.equals(List.of("*")) // statistics ask for any words
-              ? !column.isNumber()
-              : 2 * column.count(new Vocabulary(values)::contains) > column.filled();
+          2 * column.count(new Vocabulary(values)::contains) > column.filled();
     };
   }
 
@@ -215,8 +213,8 @@ public final class MappingAdvice {
   }
 
   /**
-   * Warns an owner of its frequent classes that a run does not know. Runs with noise and statistics
-   * take part in spite of them.
+   * Warns an owner of its frequent classes that a run does not know. Runs with noise take part in
+   * spite of them.
    *
    * @param data as they were read
    */

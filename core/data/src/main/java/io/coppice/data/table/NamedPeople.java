@@ -255,6 +255,9 @@ public final class NamedPeople extends SampleGroups {
 
   @Override
   protected void checkWindows() {
+    if (table.isPresent() && rows.length == table.get().rows()) {
+      return; // each row is a sample
+    }
     int window = table.map(own -> own.options().window()).orElse(1);
     if (table.isPresent() && table.get().options().stride() != window) {
       throw new DataFormatException(

@@ -5,13 +5,16 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Bounds;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
+import io.coppice.data.Target;
 import io.coppice.data.Vocabulary;
 import io.coppice.data.table.ColumnSchema.Kind;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -42,7 +45,6 @@ public final class SchemaInference {
   private final TableSamples samples;
   private final TableOptions options;
   private final DataSpec proposed;
-  private final long[] persons;
 
   /**
    * @param data labelled rows, as they were read
@@ -58,7 +60,50 @@ public final class SchemaInference {
                         "Only a table has a schema, and these data are images or arrays."));
     options = samples.table().options();
     proposed = data.spec();
-    persons = data.sources();
+  }
+
+  /**
+   * Reduces a table's proposal to a schema. Ranges replace its means and knots, and class shares
+   * are dropped.
+   *
+   * @param data labelled rows, as they were read; or the empty table of a {@link SchemaFile}
+   */
+  public static DataSpec schemaOf(Dataset data, DataSpec proposed) {
+    TableSamples samples = TableSamples.of(data).orElse(null);
+    if (samples == null) {
+      return proposed;
+    }
+    List<Feature> columns = new ArrayList<>();
+    for (Feature feature : proposed.columns()) {
+      if (feature instanceof Feature.Number number && !number.declared()) {
+        List<Double> range =
+            rangeOrSpread(
+                data, samples.table().column(number.name()), number.mean(), number.deviation());
+        columns.add(
+            Feature.Number.ofRange(number.name(), range.getFirst(), range.getLast())
+                .describedAs(number));
+      } else {
+        columns.add(feature);
+      }
+    }
+    DataSpec schema = proposed.withColumns(columns).with(proposed.classes(), List.of());
+    if (proposed.target().isEmpty()) {
+      return schema;
+    }
+    Target target = proposed.target().get();
+    List<Double> range =
+        rangeOrSpread(
+            data, samples.classes().column().orElseThrow(), target.mean(), target.deviation());
+    return schema.predicting(Target.ofRange(range.getFirst(), range.getLast()).in(target.unit()));
+  }
+
+  /** The guessed range, or three deviations to each side if the rows are too few for one. */
+  private static List<Double> rangeOrSpread(
+      Dataset data, Column column, double mean, double deviation) {
+    List<BigDecimal> guessed = range(data, column);
+    return guessed.isEmpty()
+        ? List.of(mean - 3 * deviation, mean + 3 * deviation)
+        : guessed.stream().map(BigDecimal::doubleValue).toList();
   }
 
   /** The table's {@value TableOptions#FILE}, which need not exist. */
@@ -117,7 +162,7 @@ public final class SchemaInference {
     Kind kind = kind(column);
     List<String> items =
         kind == Kind.NUMBER
-            ? range(column)
+            ? range(data, column).stream().map(Notation::plain).toList()
             : kind == Kind.CATEGORY
                 ? frequent(column).stream().map(SchemaInference::quoted).toList()
                 : List.of();
@@ -195,9 +240,10 @@ public final class SchemaInference {
   }
 
   /** What five people reach, with room for other sites, and rounded outwards. */
-  private List<String> range(Column column) {
+  private static List<BigDecimal> range(Dataset data, Column column) {
+    TableSamples samples = TableSamples.of(data).orElseThrow();
     Bounds found =
-        Bounds.of(i -> column.number(samples.lastRow(data.position(i))), persons)
+        Bounds.of(i -> column.number(samples.lastRow(data.position(i))), data.sources())
             .orElse(new Bounds(0, 0));
     double span = (double) found.high() - found.low();
     if (span == 0) {
@@ -207,9 +253,8 @@ public final class SchemaInference {
     int decimals = (int) -Math.floor(Math.log10(span));
     double low = found.low() < 0 ? found.low() - room : Math.max(0, found.low() - room);
     return List.of(
-        Notation.plain(BigDecimal.valueOf(low).setScale(decimals, RoundingMode.FLOOR)),
-        Notation.plain(
-            BigDecimal.valueOf(found.high() + room).setScale(decimals, RoundingMode.CEILING)));
+        BigDecimal.valueOf(low).setScale(decimals, RoundingMode.FLOOR),
+        BigDecimal.valueOf(found.high() + room).setScale(decimals, RoundingMode.CEILING));
   }
 
   private List<String> frequent(Column column) {

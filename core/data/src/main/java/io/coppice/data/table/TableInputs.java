@@ -181,26 +181,27 @@ record TableInputs(
 
   /** Only of rounded cells: a refusal is public, and must not show an exact value. */
   @Override
-  public Map<Integer, Double> meansBehindRamps(int[] samples) {
-    Map<Integer, Double> means = new HashMap<>();
+  public Map<Integer, Double> mediansBehindRamps(int[] samples) {
+    Map<Integer, Double> medians = new HashMap<>();
     int channel = 0;
     for (int f = 0; f < wanted.size(); f++) {
       DoubleUnaryOperator round = rounding.get(channel * length);
       if (round != null && wanted.get(f) instanceof Feature.Number number && number.isScaled()) {
-        double mean =
+        double[] sorted =
             Arrays.stream(samples)
                 .map(sample -> starts[sample])
                 .mapToDouble(columns.get(f)::number)
                 .map(round)
                 .map(cell -> number.value((float) cell))
                 .filter(Double::isFinite)
-                .average()
-                .orElse(number.mean());
-        means.put(channel, (mean - number.mean()) / number.deviation());
+                .sorted()
+                .toArray();
+        double median = sorted.length == 0 ? number.mean() : sorted[sorted.length / 2];
+        medians.put(channel, (median - number.mean()) / number.deviation());
       }
       channel += wanted.get(f).inputs();
     }
-    return means;
+    return medians;
   }
 
   @Override

@@ -22,7 +22,6 @@ import io.coppice.data.SampleGroups;
 import io.coppice.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -91,7 +90,7 @@ final class TableReview {
     this.labelled = labelled;
     this.labels = labelled.labels();
     this.chosen = labelled.positions();
-    this.rows = rows(chosen);
+    this.rows = samples.rows(chosen);
     long[] sources = labelled.sources();
     long[] byRow = new long[samples.table().rows()];
     for (int i = 0; i < chosen.length; i++) {
@@ -155,16 +154,6 @@ final class TableReview {
 
   private static Optional<ColumnSchema> stated(Column column) {
     return column.declared().filter(own -> own.isComplete() && column.role() == ColumnRole.VALUES);
-  }
-
-  /** The rows of samples, each once. */
-  private int[] rows(int[] of) {
-
-    BitSet rows = new BitSet();
-    for (int sample : of) {
-      rows.set(samples.starts()[sample], samples.starts()[sample] + samples.length());
-    }
-    return rows.stream().toArray();
   }
 
   /** Why a column does not help to tell classes apart; empty if it may. */

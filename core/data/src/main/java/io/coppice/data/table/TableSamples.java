@@ -40,6 +40,31 @@ public record TableSamples(
     return data.samples() instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
   }
 
+  /** Returns a sample for each row of a time series. Other data stay as they are. */
+  public static Dataset withoutWindows(Dataset data) {
+    TableSamples windows = of(data).orElse(null);
+    if (windows == null || windows.starts.length == windows.table.rows()) {
+      return data;
+    }
+    Dataset rows =
+        new TableSamples(
+                windows.table, windows.classes, windows.dividing, windows.table.allRows(), 1)
+            .labelled(Optional.of(data.target().isPresent()));
+    // A whole table also keeps the rows outside all windows, so that no row decides about another.
+    return data.size() == windows.starts.length
+        ? rows
+        : rows.subset(windows.rows(data.positions()));
+  }
+
+  /** The rows of some samples, each once. */
+  int[] rows(int[] samples) {
+    BitSet rows = new BitSet();
+    for (int sample : samples) {
+      rows.set(starts[sample], starts[sample] + length);
+    }
+    return rows.stream().toArray();
+  }
+
   /** The samples with the classes that the table itself suggests. */
   static Dataset of(Table table, int[] starts) {
     ClassColumn classes = ClassColumn.of(table, Optional.empty());

@@ -12,7 +12,6 @@ import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.SchemaDifference;
-import io.coppice.data.table.ValueGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,7 +7,6 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.data.statistics.StatisticsQuery;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

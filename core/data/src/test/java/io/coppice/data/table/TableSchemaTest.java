@@ -13,8 +13,7 @@ import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.data.statistics.NoisyHistograms;
-import io.coppice.data.statistics.StatisticsQuery;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.engine.nn.Shape;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -394,20 +393,20 @@ schema:
   @CsvSource({"20, 80, false", "0, 600, false", "-3000, 3000, false", "0, 40, true"})
   void noisyHistogramsFindTheValuesInARange(double low, double high, boolean isTooNarrow)
       throws IOException {
-    NoisyHistograms histograms =
-        new NoisyHistograms(
+    TableHistograms histograms =
+        new TableHistograms(
             DataSpec.ofTable(
                 Optional.of("label"),
                 List.of("no", "yes"),
                 List.of(Feature.Number.ofRange("age", low, high))));
     Dataset rows = histograms.preprocess(table("age", 3000, _ -> random.nextFloat(20, 80)));
-    double deviation = 20.0 * NoisyHistograms.PERSON;
+    double deviation = 20.0 * TableHistograms.PERSON;
     long[] total =
         Arrays.stream(histograms.ofPerson(rows))
             .map(mean -> mean * rows.size() + (long) random.nextGaussian(0, deviation))
             .toArray();
 
-    NoisyHistograms.Result result = histograms.read(total, deviation, 2);
+    TableHistograms.Result result = histograms.read(total, deviation, 2);
     assertThat(result.contradictions()).hasSize(isTooNarrow ? 1 : 0);
     Proposal found = result.proposal();
     Feature.Number age = (Feature.Number) found.spec().columns().getFirst();
@@ -429,8 +428,8 @@ schema:
   void noisyHistogramsFindAMissingOrMisspeltClass(int step, String classes, String why)
       throws IOException {
     options("label: y");
-    NoisyHistograms histograms =
-        new NoisyHistograms(
+    TableHistograms histograms =
+        new TableHistograms(
             operators(
                     "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: category, values: [%s]}}"
                         .formatted(classes))
@@ -442,7 +441,7 @@ schema:
                 3000,
                 i -> random.nextFloat(9) + (i % step == 0 ? ",c" : i % 3 == 0 ? ",a" : ",b")));
     long[] total = Arrays.stream(histograms.ofPerson(rows)).map(mean -> mean * 3000).toArray();
-    assertThat(histograms.read(total, 10.0 * NoisyHistograms.PERSON, 2).contradictions())
+    assertThat(histograms.read(total, 10.0 * TableHistograms.PERSON, 2).contradictions())
         .hasSize(why.isEmpty() ? 0 : 1)
         .allMatch(sentence -> sentence.contains(why));
   }
@@ -465,7 +464,7 @@ schema:
     Dataset usual = table("weight", 1500, _ -> random.nextGaussian(78, 14));
     Dataset other = table("weight", 1500, _ -> factor * random.nextGaussian(78, 14));
     List<Dataset> clinics = List.of(usual, usual, other);
-    NoisyHistograms histograms = new NoisyHistograms(schema);
+    TableHistograms histograms = new TableHistograms(schema);
     long[] total = new long[histograms.length()];
     for (Dataset clinic : clinics) {
       long[] mean = histograms.ofPerson(histograms.preprocess(clinic));
@@ -474,7 +473,7 @@ schema:
 
     for (Proposal found :
         List.of(
-            histograms.read(total, 10.0 * NoisyHistograms.PERSON, 2).proposal(),
+            histograms.read(total, 10.0 * TableHistograms.PERSON, 2).proposal(),
             StatisticsQuery.of(usual, schema).ask(clinics, true).proposal())) {
       DataSpec run = DataSpec.read(found.spec().toJson());
       assertThat(SchemaSkew.units(run)).containsExactly("weight in kg");
@@ -485,8 +484,8 @@ schema:
 
   @Test
   void theStatisticsWarnAPartnerWhoseLabelHasAnotherUnit() throws IOException {
-    NoisyHistograms histograms =
-        new NoisyHistograms(
+    TableHistograms histograms =
+        new TableHistograms(
             operators(
                     "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: number, range: [0, 9], unit: EUR}}")
                 .spec());

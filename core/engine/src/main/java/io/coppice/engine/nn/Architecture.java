@@ -18,11 +18,11 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
   /** The network for small images that are learned from scratch. */
   public static final String TINY = "tiny";
 
-/** The network for the rows of a table. It has two hidden layers of equal width. */
-public static final String TABULAR = "tabular";
+  /** The network for the rows of a table. It has two hidden layers of equal width. */
+  public static final String TABULAR = "tabular";
 
-/** The default number of neurons in each hidden layer of {@link #TABULAR}. */
-public static final int TABULAR_WIDTH = 64;
+  /** The default number of neurons in each hidden layer of {@link #TABULAR}. */
+  public static final int TABULAR_WIDTH = 64;
 
   public Architecture {
     checkArgument(
@@ -80,17 +80,26 @@ public static final int TABULAR_WIDTH = 64;
   }
 
   /**
- * Returns this {@link #TABULAR} network with another number of neurons in each hidden layer.
- *
- * @throws IllegalArgumentException if this is another network, or would become too large
- */
-public Architecture withHiddenWidth(int neurons) {
-checkArgument(network.equals(TABULAR), "Only the network %s has a width, but this is %s.", TABULAR, network);
-checkArgument((long) neurons * (2L + stack.input().size() + neurons + classes()) < Integer.MAX_VALUE / 2, "Network %s is too large with a width of %d.", network, neurons);
-return new Architecture(network, new LayerStack(stack.input(), Networks.tabular(neurons, classes())), null);
-}
+   * Returns this {@link #TABULAR} network with another number of neurons in each hidden layer.
+   *
+   * @throws IllegalArgumentException if this is another network, or would become too large
+   */
+  public Architecture withHiddenWidth(int neurons) {
+    checkArgument(
+        network.equals(TABULAR),
+        "Only the network %s has a width, but this is %s.",
+        TABULAR,
+        network);
+    checkArgument(
+        (long) neurons * (2L + stack.input().size() + neurons + classes()) < Integer.MAX_VALUE / 2,
+        "Network %s is too large with a width of %d.",
+        network,
+        neurons);
+    return new Architecture(
+        network, new LayerStack(stack.input(), Networks.tabular(neurons, classes())), null);
+  }
 
-/** The names of Coppice's own networks, in alphabetical order. */
+  /** The names of Coppice's own networks, in alphabetical order. */
   public static List<String> networks() {
     return List.copyOf(Networks.BY_NAME.keySet());
   }

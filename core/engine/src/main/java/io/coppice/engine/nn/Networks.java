@@ -24,13 +24,14 @@ final class Networks {
           Map.ofEntries(
               Map.entry("conv2", Networks::conv2),
               Map.entry("conv4", Networks::conv4),
-              
               Map.entry("lenet5", Networks::lenet5),
               Map.entry("logistic", Networks::logistic),
               Map.entry("mlp", Networks::mlp),
               Map.entry("resnet18", Networks::resnet18),
               Map.entry("shallow", Networks::shallow),
-              Map.entry(Architecture.TABULAR, (_, classes) -> tabular(Architecture.TABULAR_WIDTH, classes)),
+              Map.entry(
+                  Architecture.TABULAR,
+                  (_, classes) -> tabular(Architecture.TABULAR_WIDTH, classes)),
               Map.entry(Architecture.TINY, Networks::tiny),
               Map.entry("vgg11", Networks::vgg11)));
 
@@ -191,9 +192,15 @@ final class Networks {
 
   /** For tables with ramps. These already bend each column, so small layers are enough. */
   static List<LayerSpec> tabular(int width, int classes) {
-KaimingUniform halfVariance = new KaimingUniform(1, Fan.IN);
-return List.of(new Flatten(), new Linear("fc1", width, new KaimingUniform(0, Fan.IN)), new Relu(), new Linear("fc2", width, halfVariance), new Relu(), new Linear("fc3", classes, halfVariance));
-}
+    KaimingUniform halfVariance = new KaimingUniform(1, Fan.IN);
+    return List.of(
+        new Flatten(),
+        new Linear("fc1", width, new KaimingUniform(0, Fan.IN)),
+        new Relu(),
+        new Linear("fc2", width, halfVariance),
+        new Relu(),
+        new Linear("fc3", classes, halfVariance));
+  }
 
   /** For tables under differential privacy, where each further weight gets its own noise. */
   private static List<LayerSpec> shallow(Shape input, int classes) {
@@ -206,6 +213,12 @@ return List.of(new Flatten(), new Linear("fc1", width, new KaimingUniform(0, Fan
 
   /** LeNet-300-100 (LeCun et al., 1998) with ReLU. */
   private static List<LayerSpec> mlp(Shape input, int classes) {
-    return List.of(new Flatten(), new Linear("fc1", 300, KaimingUniform.DEFAULT), new Relu(), new Linear("fc2", 100, KaimingUniform.DEFAULT), new Relu(), new Linear("fc3", classes, KaimingUniform.DEFAULT));
+    return List.of(
+        new Flatten(),
+        new Linear("fc1", 300, KaimingUniform.DEFAULT),
+        new Relu(),
+        new Linear("fc2", 100, KaimingUniform.DEFAULT),
+        new Relu(),
+        new Linear("fc3", classes, KaimingUniform.DEFAULT));
   }
 }

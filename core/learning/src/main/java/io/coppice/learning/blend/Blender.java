@@ -1,6 +1,5 @@
 package io.coppice.learning.blend;
 
-import io.coppice.learning.training.ClippedTrainer;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.engine.model.Mask;
@@ -12,6 +11,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Blend;
 import io.coppice.learning.training.Blend.Weights;
 import io.coppice.learning.training.BoostedTrees;
+import io.coppice.learning.training.ClippedTrainer;
 import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.WeightDecay;
 import java.util.ArrayList;

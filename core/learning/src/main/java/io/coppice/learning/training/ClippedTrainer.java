@@ -1,16 +1,18 @@
 package io.coppice.learning.training;
 
-import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.data.Dataset;
 import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
-import java.util.function.BooleanSupplier;
-import io.coppice.engine.model.Mask;
-import io.coppice.data.Dataset;
 import io.coppice.engine.Network;
-import io.coppice.engine.nn.Loss;
+import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.engine.model.Mask;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
+import java.util.function.BooleanSupplier;
+
 /**
- * SGD with clipped gradients, which allows large learning rates. Each step copies all parameters, so it suits only small networks. Not thread-safe.
+ * SGD with clipped gradients, which allows large learning rates. Each step copies all parameters,
+ * so it suits only small networks. Not thread-safe.
  */
 public final class ClippedTrainer {
 
@@ -33,10 +35,18 @@ public final class ClippedTrainer {
    *
    * @param samples indices into {@code data}, batch after batch
    * @param model all parameters, in layout order. Not changed
-   * @param importance gets the squared sum of the clipped gradients added, times the number of samples, for all parameters in layout order; null if not needed
+   * @param importance gets the squared sum of the clipped gradients added, times the number of
+   *     samples, for all parameters in layout order; null if not needed
    * @param hasTime asked before every step but the first
    */
-  public LocalUpdate train(Dataset data, int[] samples, float[] model, Mask mask, double learningRate, float[] importance, BooleanSupplier hasTime) {
+  public LocalUpdate train(
+      Dataset data,
+      int[] samples,
+      float[] model,
+      Mask mask,
+      double learningRate,
+      float[] importance,
+      BooleanSupplier hasTime) {
     float[] trained = model.clone();
     float[] stepped = model.clone();
     float[] gradients = new float[model.length];
@@ -46,7 +56,10 @@ public final class ClippedTrainer {
       network.load(trained, mask);
       batch.forward(data, samples, used);
       lossSum += batch.lossSum();
-      network.train(batch.logitGradient(), (float) learningRate, importance == null ? Collect.NOTHING : Collect.GRADIENTS);
+      network.train(
+          batch.logitGradient(),
+          (float) learningRate,
+          importance == null ? Collect.NOTHING : Collect.GRADIENTS);
       // The engine applies a gradient without storing it, so the step itself is shortened.
       network.store(stepped);
       float share = moveTowards(stepped, MAX_GRADIENT * learningRate, trained);
@@ -64,7 +77,9 @@ public final class ClippedTrainer {
     return new LocalUpdate(mask.gather(trained), lossSum / used, used / network.batch());
   }
 
-  /** Moves the parameters by at most a distance, and returns the share of the way that they went. */
+  /**
+   * Moves the parameters by at most a distance, and returns the share of the way that they went.
+   */
   private static float moveTowards(float[] target, double distance, float[] parameters) {
     float squares = 0;
     for (int i = 0; i < target.length; i++) {

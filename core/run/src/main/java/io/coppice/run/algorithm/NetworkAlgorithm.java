@@ -59,8 +59,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
 
   @Override
   public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
-    return new UpdateShape(
-        run.shards(), mask.getActiveParameters(), run.uploadValues(round));
+    return new UpdateShape(run.shards(), mask.getActiveParameters(), run.uploadValues(round));
   }
 
   /** Noise protects against any scaling, and would not hide a refusal. */

@@ -71,6 +71,11 @@ public abstract class SumAlgorithm implements Algorithm {
     return unit -> sum(run, unit, earlier);
   }
 
+  /** The indexes of the samples of each privacy unit. */
+  protected int[][] units(RunDefinition run, Dataset data) {
+    return data.records();
+  }
+
   /** The result for people, from the totals of all rounds. */
   public abstract String describe(RunDefinition run, List<long[]> totals);
 
@@ -197,7 +202,7 @@ public abstract class SumAlgorithm implements Algorithm {
     double most = MARGIN * sensitivity(run.definition());
     long[] sum = new long[length(run, earlier.size())];
     Function<Dataset, long[]> ofUnit = sumOfUnit(run, earlier);
-    for (int[] samples : data.records()) {
+    for (int[] samples : units(run, data)) {
       long[] own = ofUnit.apply(data.subset(samples));
       double norm = norm(own);
       double scale = data.isWithheld(samples[0]) ? 0 : norm > most ? most / norm : 1;

@@ -3,7 +3,6 @@ package io.coppice.run.model;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
-import io.coppice.engine.model.Mask;
 import io.coppice.engine.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
@@ -71,10 +70,12 @@ public final class ContinuedModel {
     }
     checkArgument(earlier.hasLayers(), "Coppice cannot add classes to a network without layers");
     Architecture old = earlier.architecture();
-    if (old.onnx() != null) { return Optional.of(OnnxNetwork.of(old.onnx()).withClasses(classes)); }
-TrainingRun wider = TrainingRun.newBuilder(earlier.definition()).build();
-wider.getArchitecture().setClasses(classes);
-return Optional.of(RunDefinition.architecture(wider));
+    if (old.onnx() != null) {
+      return Optional.of(OnnxNetwork.of(old.onnx()).withClasses(classes));
+    }
+    TrainingRun wider = TrainingRun.newBuilder(earlier.definition()).build();
+    wider.getArchitecture().setClasses(classes);
+    return Optional.of(RunDefinition.architecture(wider));
   }
 
   /**
@@ -106,13 +107,11 @@ return Optional.of(RunDefinition.architecture(wider));
           earlier.validatesEachRound(),
           "its model may have trained on the rows that %s validates with",
           run.getAlgorithm());
-      
     }
     return run.getPruning().getPolicy().equals(UnitPruning.NAME)
         ? Growth.withUnits(parameters, network.get(), run.getSeed())
         : parameters;
   }
-
 
   /** Throws an IllegalArgumentException unless every output keeps its class. */
   public static void checkClasses(RunDefinition earlier, List<String> classes) {

@@ -1,7 +1,5 @@
 package io.coppice.run.model;
 
-import io.coppice.run.validation.ValidationSums;
-import io.coppice.schemas.RoundValidated;
 import io.coppice.common.Diagnostic;
 import io.coppice.engine.model.Mask;
 import io.coppice.run.LogTensors;
@@ -16,11 +14,13 @@ import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.RecordChecks;
 import io.coppice.run.log.UnfitRecordException;
+import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
@@ -69,7 +69,7 @@ public final class ModelFold {
   private Mask mask;
   private int maskVersion;
   private int nextRound;
-private Optional<RoundValidated> validation = Optional.empty();
+  private Optional<RoundValidated> validation = Optional.empty();
 
   /** Digest of the deltas that were folded last; null before the first. */
   private ByteBuffer deltasDigest;
@@ -150,11 +150,12 @@ private Optional<RoundValidated> validation = Optional.empty();
   }
 
   /**
- * The validation score that follows from the round that was folded last; empty if that round has no validation sums. It needs {@link FoldDetail#DECISIONS}.
- */
-public Optional<RoundValidated> validation() {
-return validation;
-}
+   * The validation score that follows from the round that was folded last; empty if that round has
+   * no validation sums. It needs {@link FoldDetail#DECISIONS}.
+   */
+  public Optional<RoundValidated> validation() {
+    return validation;
+  }
 
   public Mask mask() {
     return mask;
@@ -294,7 +295,10 @@ return validation;
     } else if (decides && !skips && !run.hasExactSums()) {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
-    float[] upload = detail == FoldDetail.DECISIONS && round.getImportance() ? importances.remove(nextRound).join() : null;
+    float[] upload =
+        detail == FoldDetail.DECISIONS && round.getImportance()
+            ? importances.remove(nextRound).join()
+            : null;
     Mask proposed = isInitialPruning() ? proposed(round) : null;
     float[] before = parameters;
     if (skips) {
@@ -303,12 +307,12 @@ return validation;
       parameters = server.apply(nextRound, values, mask, before);
     }
     if (run.validatesEachRound() && upload != null) {
-validation = Optional.of(ValidationSums.score(run, nextRound, upload));
-upload = run.uploadsImportanceIn(nextRound) ? Arrays.copyOf(upload, before.length) : null;
-} else {
-validation = server.validation(nextRound);
-}
-return new FoldedRound(
+      validation = Optional.of(ValidationSums.score(run, nextRound, upload));
+      upload = run.uploadsImportanceIn(nextRound) ? Arrays.copyOf(upload, before.length) : null;
+    } else {
+      validation = server.validation(nextRound);
+    }
+    return new FoldedRound(
         round,
         mask,
         before,

@@ -1,6 +1,5 @@
 package io.coppice.run.policy;
 
-import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
@@ -8,8 +7,6 @@ import io.coppice.schemas.TrainingRun;
 
 /** Federated averaging (FedAvg): the mask never changes. */
 public final class NoPruning implements MaskPolicy {
-
-  
 
   @Override
   public String name() {
@@ -23,14 +20,12 @@ public final class NoPruning implements MaskPolicy {
 
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
-    return  new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING);
+    return new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING);
   }
-
-
 
   @Override
   public Decider begin(RunDefinition run) {
-    
+
     return _ -> {
       throw new IllegalStateException("Policy none never decides a mask.");
     };

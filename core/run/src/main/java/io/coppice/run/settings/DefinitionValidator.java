@@ -122,7 +122,15 @@ public final class DefinitionValidator {
         Settings.EPSILON,
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
         algorithm.name());
-    expect(Settings.isTabular(run) || run.getArchitecture().getWidth() == null, Settings.WIDTH, "model.width is only for the network tabular; leave it out.");
+    expect(
+        Settings.isTabular(run) || run.getArchitecture().getWidth() == null,
+        Settings.WIDTH,
+        "model.width is only for the network tabular; leave it out.");
+    expect(
+        !defined.countsRawValues() || !defined.isPrivate() || defined.hasDifferentialPrivacy(),
+        Settings.EPSILON,
+        "In a private run, algorithm %s needs privacy.epsilon, such as 2.",
+        algorithm.name());
     algorithm.check(defined, this::expect);
     int bits = run.getEncoding().getBits();
     againstBits(run, defined.layout())

@@ -90,7 +90,7 @@ public final class DisclosureLimits {
   }
 
   private static Optional<String> farInput(double[] means, Dataset fitted) {
-    Map<Integer, Double> hidden = fitted.samples().meansBehindRamps(fitted.positions());
+    Map<Integer, Double> hidden = fitted.samples().mediansBehindRamps(fitted.positions());
     int channels = fitted.channels();
     int plane = means.length / channels;
     return IntStream.range(0, channels)

@@ -72,7 +72,7 @@ public final class Settings {
   private static final long MINUTE_MILLIS = 60_000;
 
   /** The fewest neurons in a hidden layer of the network for tables. */
-public static final int MIN_WIDTH = 4;
+  public static final int MIN_WIDTH = 4;
 
   private static final String PRUNEFL = "prunefl";
 
@@ -175,9 +175,17 @@ public static final int MIN_WIDTH = 4;
               .otherwise(
                   run -> ModelFile.classes(run).or(() -> DataSettings.classes(run)).orElse(10)));
 
-  public static final Setting<Integer> WIDTH = add(Setting.optional("model.width", whole("a whole number from 4 to 512", MIN_WIDTH, 512), "64; 32 below 1,000 rows", "Neurons in each hidden layer of the network tabular; owners are asked about more than 64").in("architecture.width").otherwise(run -> isTabular(run) ? Architecture.TABULAR_WIDTH : null));
+  public static final Setting<Integer> WIDTH =
+      add(
+          Setting.optional(
+                  "model.width",
+                  whole("a whole number from 4 to 512", MIN_WIDTH, 512),
+                  "64; 32 below 1,000 rows",
+                  "Neurons in each hidden layer of the network tabular; owners are asked about more than 64")
+              .in("architecture.width")
+              .otherwise(run -> isTabular(run) ? Architecture.TABULAR_WIDTH : null));
 
-public static final Setting<Loss> LOSS =
+  public static final Setting<Loss> LOSS =
       add(
           Setting.optional(
                   "model.loss",
@@ -299,6 +307,14 @@ public static final Setting<Loss> LOSS =
               number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10),
               "set with --data",
               "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"));
+
+  public static final Setting<Boolean> NOISELESS_TRAINING =
+      add(
+          Setting.of(
+              "privacy.noiseless-training",
+              choice(Map.of("true", true, "false", false)),
+              false,
+              "Whether histograms prepare a training without noise"));
 
   public static final Setting<Integer> VALIDATION_ROUNDS =
       add(
@@ -537,8 +553,6 @@ public static final Setting<Loss> LOSS =
                           ? 0.2
                           : null));
 
-  
-
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
       add(
           Setting.of(
@@ -698,7 +712,9 @@ public static final Setting<Loss> LOSS =
 
   /** Those that users can set. */
   public static final List<Setting<?>> ALL =
-      STORED.stream().filter(one -> !List.of(SHARE, MAX_PARAMETERS).contains(one)).toList();
+      STORED.stream()
+          .filter(one -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETERS).contains(one))
+          .toList();
 
   private Settings() {}
 
@@ -740,9 +756,12 @@ public static final Setting<Loss> LOSS =
   }
 
   /** Whether a run has the network {@link Architecture#TABULAR}. */
-static boolean isTabular(TrainingRun run) { return ImportedNetwork.isBuiltIn(run) && run.getArchitecture().getNetwork().equals(Architecture.TABULAR); }
+  static boolean isTabular(TrainingRun run) {
+    return ImportedNetwork.isBuiltIn(run)
+        && run.getArchitecture().getNetwork().equals(Architecture.TABULAR);
+  }
 
-/** Whether a run has the network {@link Architecture#TINY}. */
+  /** Whether a run has the network {@link Architecture#TINY}. */
   public static boolean isTiny(TrainingRun run) {
     return ImportedNetwork.isBuiltIn(run)
         && run.getArchitecture().getNetwork().equals(Architecture.TINY);
@@ -767,7 +786,7 @@ static boolean isTabular(TrainingRun run) { return ImportedNetwork.isBuiltIn(run
     if (run.getPrivacy() != null) {
       return TensorEncoding.INT64;
     }
-    
+
     return run.getEncoding().getBits() == 8 && run.getPruning().getPolicy().equals("prunefl")
         ? TensorEncoding.UFLOAT8
         : run.getEncoding().getDelta();
@@ -823,7 +842,9 @@ static boolean isTabular(TrainingRun run) { return ImportedNetwork.isBuiltIn(run
 
   private static int quorum(TrainingRun run) {
     int all = partners(run).size();
-    int needed = RunDefinition.hasDifferentialPrivacy(run) ? Math.ceilDiv(2 * all, 3) : all;
+    boolean mayLackSome =
+        RunDefinition.hasDifferentialPrivacy(run) && !run.getPrivacy().getNoiselessTraining();
+    int needed = mayLackSome ? Math.ceilDiv(2 * all, 3) : all;
     return Math.max(MIN_PARTNERS, needed);
   }
 

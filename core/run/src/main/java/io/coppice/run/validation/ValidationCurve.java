@@ -1,24 +1,20 @@
 package io.coppice.run.validation;
 
-import java.util.EnumSet;
-import io.coppice.schemas.Validity;
-import java.util.Set;
 import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundValidated;
-import java.util.ArrayList;
+import io.coppice.schemas.Validity;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
- * The validation scores of a run. It has one for each round without
- * noise, and one at the end with noise. Used by one thread.
+ * The validation scores of a run. It has one for each round without noise, and one at the end with
+ * noise. Used by one thread.
  */
 public final class ValidationCurve {
 
@@ -26,8 +22,6 @@ public final class ValidationCurve {
    * By this much an earlier model must beat the last one, because the best of many looks too good.
    */
   private static final double MIN_GAIN = 0.01;
-
-  
 
   private final RunDefinition run;
 
@@ -37,48 +31,59 @@ public final class ValidationCurve {
   private final NavigableMap<Integer, ValidationScore> scores = new TreeMap<>();
 
   private int newestRound = Integer.MIN_VALUE;
-private boolean isProven;
+  private boolean isProven;
 
   public ValidationCurve(RunDefinition run) {
     this.run = run;
   }
 
   /** Takes a score that the pruning service reports. Nothing proves it. */
-public void take(RoundValidated event) {
-if (run.holdsOut() && !isProven) { add(event); }
-}
+  public void take(RoundValidated event) {
+    if (run.holdsOut() && !isProven) {
+      add(event);
+    }
+  }
 
-/**
- * Replaces all reported scores by those of a verified replay.
- *
- * @param proven from the signed sums. If the replay ended before the first one, the reported scores stay
- */
-public void prove(List<RoundValidated> proven) {
-if (run.holdsOut() && !proven.isEmpty()) {
-isProven = true;
-scores.clear();
-validities.clear();
-proven.forEach(this::add);
-}
-}
+  /**
+   * Replaces all reported scores by those of a verified replay.
+   *
+   * @param proven from the signed sums. If the replay ended before the first one, the reported
+   *     scores stay
+   */
+  public void prove(List<RoundValidated> proven) {
+    if (run.holdsOut() && !proven.isEmpty()) {
+      isProven = true;
+      scores.clear();
+      validities.clear();
+      proven.forEach(this::add);
+    }
+  }
 
-/** Whether the scores are only what the pruning service reports. */
-public boolean isReported() { return !isProven; }
+  /** Whether the scores are only what the pruning service reports. */
+  public boolean isReported() {
+    return !isProven;
+  }
 
-private void add(RoundValidated event) {
-int round = event.getRound();
-if (round < -1 || round > run.lastRound()) { return; }
-newestRound = Math.max(newestRound, round);
-validities.add(event.getValidity());
-if (event.getValidity() == Validity.VALID && Double.isFinite(event.getError() + event.getStandardError() + event.getGuessError())) {
-scores.put(round, new ValidationScore(round, event.getError(), event.getStandardError(), event.getGuessError()));
-}
-}
+  private void add(RoundValidated event) {
+    int round = event.getRound();
+    if (round < -1 || round > run.lastRound()) {
+      return;
+    }
+    newestRound = Math.max(newestRound, round);
+    validities.add(event.getValidity());
+    if (event.getValidity() == Validity.VALID
+        && Double.isFinite(event.getError() + event.getStandardError() + event.getGuessError())) {
+      scores.put(
+          round,
+          new ValidationScore(
+              round, event.getError(), event.getStandardError(), event.getGuessError()));
+    }
+  }
 
-/** Whether the validation sums that agents send in a round have not been reported yet. */
-public boolean awaitsSumsOf(int round) {
-return run.validatesEachRound() && newestRound < round - 1;
-}
+  /** Whether the validation sums that agents send in a round have not been reported yet. */
+  public boolean awaitsSumsOf(int round) {
+    return run.validatesEachRound() && newestRound < round - 1;
+  }
 
   /** The score of the model after a round; -1 for the initial model. */
   public Optional<ValidationScore> after(int round) {
@@ -98,22 +103,33 @@ return run.validatesEachRound() && newestRound < round - 1;
   }
 
   /**
- * The round whose model to use: the last, unless an earlier one under the same mask is better. Only rounds that are
- * also tested compete, so that the result has a test score. Empty if validation cannot choose.
- */
-public Optional<Integer> bestRound(int lastRound) {
-// Just after a new mask, the model is not the one that was validated or tested.
-int last = run.newMaskAfter(lastRound) ? lastRound - 1 : lastRound;
-if (!run.validatesEachRound()) { return Optional.empty(); }
-return near(last).map(end -> scores.subMap(0, last).values().stream()
-.filter(score -> run.isEvaluated(score.round()))
-.filter(score -> run.maskVersionIn(score.round()) == run.maskVersionIn(last + 1))
-.filter(score -> end.error() - score.error() > MIN_GAIN)
-.min(Comparator.comparingDouble(ValidationScore::error)).map(ValidationScore::round).orElse(last));
-}
+   * The round whose model to use: the last, unless an earlier one under the same mask is better.
+   * Only rounds that are also tested compete, so that the result has a test score. Empty if
+   * validation cannot choose.
+   */
+  public Optional<Integer> bestRound(int lastRound) {
+    // Just after a new mask, the model is not the one that was validated or tested.
+    int last = run.newMaskAfter(lastRound) ? lastRound - 1 : lastRound;
+    if (!run.validatesEachRound()) {
+      return Optional.empty();
+    }
+    return near(last)
+        .map(
+            end ->
+                scores.subMap(0, last).values().stream()
+                    .filter(score -> run.isEvaluated(score.round()))
+                    .filter(
+                        score -> run.maskVersionIn(score.round()) == run.maskVersionIn(last + 1))
+                    .filter(score -> end.error() - score.error() > MIN_GAIN)
+                    .min(Comparator.comparingDouble(ValidationScore::error))
+                    .map(ValidationScore::round)
+                    .orElse(last));
+  }
 
-/** Whether the sums of any round were of this kind. */
-public boolean has(Validity validity) { return validities.contains(validity); }
+  /** Whether the sums of any round were of this kind. */
+  public boolean has(Validity validity) {
+    return validities.contains(validity);
+  }
 
   /** A score for people, such as {@code validation error 0.123}. */
   public String text(ValidationScore score) {
@@ -126,7 +142,10 @@ public boolean has(Validity validity) { return validities.contains(validity); }
   }
 
   /** Why rounds lack a score, as a sentence; empty unless a partner has abstained. */
-public Optional<String> abstention() {
-return has(Validity.TOO_FEW) ? Optional.of("A partner has too few people to set 50 aside, so the model is not validated.") : Optional.empty();
-}
+  public Optional<String> abstention() {
+    return has(Validity.TOO_FEW)
+        ? Optional.of(
+            "A partner has too few people to set 50 aside, so the model is not validated.")
+        : Optional.empty();
+  }
 }

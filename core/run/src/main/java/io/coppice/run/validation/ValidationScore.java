@@ -1,8 +1,5 @@
 package io.coppice.run.validation;
 
-import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
-
 /**
  * How a model does on the rows that the partners hold out.
  *
@@ -16,7 +13,6 @@ public record ValidationScore(int round, double error, double standardError, dou
 
   /** Smaller differences are of no interest, however certain they are. */
   private static final double TOLERANCE = 0.03;
-
 
   /** The error in a unit that is the same in all runs of a series. */
   public double absoluteError() {

@@ -1,10 +1,10 @@
 package io.coppice.run.validation;
 
 import io.coppice.run.AgentData;
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;
 import java.util.Arrays;
-import io.coppice.schemas.RoundValidated;
-import io.coppice.run.RunDefinition;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
@@ -67,33 +67,35 @@ public record ValidationSums(int agents, double error, double guessError) {
             && sum[2] > 0
             && IntStream.rangeClosed(1, 2).allMatch(i -> sum[i] >= 0 && sum[i] <= CAP * agents);
     return isPossible
-        ? Optional.of(
-            new ValidationSums((int) agents, sum[1] / agents, sum[2] / agents))
+        ? Optional.of(new ValidationSums((int) agents, sum[1] / agents, sum[2] / agents))
         : Optional.empty();
   }
-
 
   /** The error on a scale where 0 is perfect, and 1 is guessing. */
   public double relativeError() {
     return error / guessError;
   }
 
-
-/**
- * Scores the model that a round started from.
- *
- * @param upload the sum of that round's uploads, which ends with the validation sums
- */
-public static RoundValidated score(RunDefinition run, int round, float[] upload) {
-float[] sum = Arrays.copyOfRange(upload, upload.length - LENGTH, upload.length);
-Optional<ValidationSums> sums = of(sum);
-if (sums.isEmpty() || (run.isPrivate() && sums.get().agents > run.definition().getTrustedKeys().size())) {
-return new RoundValidated(round - 1, 0.0, 0.0, 1.0, hasAbstention(sum) ? Validity.TOO_FEW : Validity.IMPOSSIBLE);
-}
-// By default, a round takes each row at most twice, and a tenth of them is held out.
-double people = (double) sums.get().agents * Math.clamp(run.samplesPerRound() / 20, AgentData.MIN_VALIDATED, 250);
-double error = sums.get().relativeError();
-// Most people have almost no error, and a few a large one. So the variance is twice the mean.
-return new RoundValidated(round - 1, error, Math.sqrt(2 * error / people), sums.get().guessError, Validity.VALID);
-}
+  /**
+   * Scores the model that a round started from.
+   *
+   * @param upload the sum of that round's uploads, which ends with the validation sums
+   */
+  public static RoundValidated score(RunDefinition run, int round, float[] upload) {
+    float[] sum = Arrays.copyOfRange(upload, upload.length - LENGTH, upload.length);
+    Optional<ValidationSums> sums = of(sum);
+    if (sums.isEmpty()
+        || (run.isPrivate() && sums.get().agents > run.definition().getTrustedKeys().size())) {
+      return new RoundValidated(
+          round - 1, 0.0, 0.0, 1.0, hasAbstention(sum) ? Validity.TOO_FEW : Validity.IMPOSSIBLE);
+    }
+    // By default, a round takes each row at most twice, and a tenth of them is held out.
+    double people =
+        (double) sums.get().agents
+            * Math.clamp(run.samplesPerRound() / 20, AgentData.MIN_VALIDATED, 250);
+    double error = sums.get().relativeError();
+    // Most people have almost no error, and a few a large one. So the variance is twice the mean.
+    return new RoundValidated(
+        round - 1, error, Math.sqrt(2 * error / people), sums.get().guessError, Validity.VALID);
+  }
 }

@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.schemas.Validity;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
@@ -14,6 +13,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.Validity;
 import java.io.PrintWriter;
 import java.util.Collections;
 import java.util.List;
@@ -263,7 +263,7 @@ public record Assessment(Level level, String text) {
   }
 
   private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
-    
+
     RoundProgress round = run.bestSmallRound().orElseThrow();
     MetricsSummary small = round.verdict().orElseThrow();
     Optional<MetricsSummary> larger = run.bestLargerVerdict();

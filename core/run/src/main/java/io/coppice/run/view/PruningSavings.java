@@ -64,8 +64,7 @@ public record PruningSavings(List<Row> rows, String note) {
    */
   public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
     List<Row> rows = new ArrayList<>();
-    if (!summed(view).isEmpty()
-        && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
+    if (!summed(view).isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));
       model.ifPresent(pruned -> rows.addAll(size(pruned)));
     }

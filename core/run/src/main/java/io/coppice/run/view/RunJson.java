@@ -37,7 +37,7 @@ public final class RunJson {
       node.put(assessment.isWarning() ? "warning" : "note", assessment.text());
       node.putArray("diagnostics").add(assessment.diagnostic().orElseThrow().toJson());
     }
-    
+
     run.validation()
         .newest()
         .ifPresent(
@@ -158,7 +158,7 @@ public final class RunJson {
     run.validation()
         .after(round.round())
         .ifPresent(score -> node.put("validationError", score.error()));
-    
+
     return node.put("density", round.mask().density())
         .put("activeParameters", round.mask().activeParameters())
         .put("bytesUp", round.bytesUp())

@@ -86,7 +86,7 @@ public record RunStatus(
 
   private static String training(RunView run) {
     int round = run.newestRound().orElseThrow().getRound();
-    
+
     if (run.isUnblinding()) {
       return "waits for its keepers to unblind round " + round;
     }

@@ -347,7 +347,6 @@ public final class RunView implements AutoCloseable {
     masks.put(mask.getEffectiveRound(), MaskSize.of(run, mask));
     newestCut = cutsToBudget() ? mask : null;
     cost = run.cost(mask);
-    
   }
 
   private void takeMetric(Object observed, long at) {
@@ -412,7 +411,8 @@ public final class RunView implements AutoCloseable {
     if (finished == null || last < 0 || !run.algorithm().trainsNetwork()) {
       return finished != null;
     }
-    return rounds.get(last).evaluated != null && !validation.awaitsSumsOf(last)
+    return rounds.get(last).evaluated != null
+        && !validation.awaitsSumsOf(last)
         && (!run.newMaskAfter(last) || masks.containsKey(last + 1));
   }
 
@@ -529,14 +529,18 @@ public final class RunView implements AutoCloseable {
 
   /** The size of a model for people, such as {@code width 32} or {@code density 0.2500}. */
   public String size(double density) {
-Integer width = run.definition().getArchitecture().getWidth();
-return width != null && density == 1 ? "width " + width : "density " + Figures.decimals(density, 4);
-}
+    Integer width = run.definition().getArchitecture().getWidth();
+    return width != null && density == 1
+        ? "width " + width
+        : "density " + Figures.decimals(density, 4);
+  }
 
-/** Whether the pruning service has yet to report the validation sums of the newest closed round. */
-public boolean awaitsValidation() {
-return lastClosedRound() >= 0 && validation.awaitsSumsOf(lastClosedRound());
-}
+  /**
+   * Whether the pruning service has yet to report the validation sums of the newest closed round.
+   */
+  public boolean awaitsValidation() {
+    return lastClosedRound() >= 0 && validation.awaitsSumsOf(lastClosedRound());
+  }
 
   /** What the partners' validation says about the result, as a sentence. */
   public Optional<String> validatedResult() {

@@ -59,7 +59,6 @@ public record StatusLine(String label, String text) {
     return lines;
   }
 
-
   private static String text(MaskSize mask) {
     return "density %s, %s of %s parameters active, since %s"
         .formatted(

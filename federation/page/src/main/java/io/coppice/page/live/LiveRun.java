@@ -1,6 +1,5 @@
 package io.coppice.page.live;
 
-import io.coppice.schemas.RoundValidated;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -22,6 +21,7 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import java.util.ArrayDeque;
@@ -210,9 +210,11 @@ final class LiveRun {
         }
       }
       case RoundValidated validated -> {
-if (validated.getRound() >= 0 && validated.getRound() <= run().lastRound()) { change(validated.getRound()); }
-}
-case AgentRound report -> {
+        if (validated.getRound() >= 0 && validated.getRound() <= run().lastRound()) {
+          change(validated.getRound());
+        }
+      }
+      case AgentRound report -> {
         Integer agent = numbers.get(report.getAgentId());
         Round round = change(report.getRound());
         round.reportedAt = Math.max(round.reportedAt, at);
@@ -252,7 +254,7 @@ case AgentRound report -> {
     if (before >= run().firstRound()) {
       change(before).decidedAt = entry.timestamp();
     }
-    
+
     if (mask.getCost() != null) {
       rounds.keySet().forEach(this::change); // the estimates of the rounds have changed
     }

@@ -30,7 +30,7 @@ public final class PlainDisplay implements RunDisplay {
   private final Duration patience;
   private long printed = System.nanoTime();
   private boolean printedStart;
-private boolean printedAbstention;
+  private boolean printedAbstention;
   private int printedRound = -1;
   private int printedChanges = -1;
   private String printedStatus = "";
@@ -59,14 +59,14 @@ private boolean printedAbstention;
       if (!show(view, r)) {
         break;
       }
-      
+
       printedRound = r;
     }
     if (!printedAbstention && view.validation().abstention().isPresent()) {
-printedAbstention = true;
-say("%s", view.validation().abstention().get());
-}
-showStop(view);
+      printedAbstention = true;
+      say("%s", view.validation().abstention().get());
+    }
+    showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
       showStatus(view);
     }

@@ -1,14 +1,10 @@
 package io.coppice.page.web;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import io.coppice.audit.VerifiedStatistics;
 import io.coppice.audit.explain.RoundExplainer;
 import io.coppice.common.user.UserError;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.live.LiveLog;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
-import io.coppice.run.algorithm.statistics.StatisticsReport;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
@@ -51,22 +47,6 @@ class AuditController {
   @Get("/proof")
   String proof(String run) {
     return proofs.json(run).toString();
-  }
-
-  /** The distributions that a run of statistics has found, or why there are none. */
-  @Get("/statistics")
-  HttpResponse<String> statistics(String run) throws InterruptedException {
-    Optional<RunDefinition> found = log.find(run).filter(Statistics::isOf);
-    if (found.isEmpty()) {
-      return HttpResponse.notFound();
-    }
-    try {
-      return HttpResponse.ok(
-          new StatisticsReport(VerifiedStatistics.of(log.log(), found.get())).json().toString());
-    } catch (UserError e) {
-      return HttpResponse.ok(
-          JsonNodeFactory.instance.objectNode().put("fault", e.getMessage()).toString());
-    }
   }
 
   /** What pruning has saved, with the best model of a finished run. */

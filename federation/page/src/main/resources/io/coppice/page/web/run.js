@@ -7,7 +7,6 @@ import { choose, route } from './route.js';
 import { maskBits } from './masks.js';
 import { result } from './result.js';
 import { ruler } from './ruler.js';
-import { statisticsView } from './statistics.js';
 import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, ticks, time } from './text.js';
 import './stool.js';
 import './curves.js';
@@ -26,7 +25,6 @@ export function runView(live, redraw) {
   if (!status || !run.about) {
     return html`<main><p class="lead">${live.read === 1 ? `There is no run ${id}.` : 'Reading the log …'}</p></main>`;
   }
-  if (status.algorithm === 'statistics') return statisticsView(status, redraw);
   const moment = momentOf(live, status, run);
   return html`
     <main class="run">

@@ -128,7 +128,9 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
     Integer width = run.definition().getArchitecture().getWidth();
-if (width != null && model.mask().density() == 1) { json.put("width", width); }
+    if (width != null && model.mask().density() == 1) {
+      json.put("width", width);
+    }
     view.validation()
         .near(model.round())
         .filter(score -> score.round() == model.round() || verdict.isPresent())

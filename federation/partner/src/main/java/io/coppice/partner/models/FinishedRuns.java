@@ -128,24 +128,24 @@ final class FinishedRuns {
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     RunDefinition run = view.run();
     try {
-if (run.validatesEachRound() && provenance.isKeeper(run)) {
-// Forged scores could otherwise choose a bad round, or hide a regression.
-view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
-}
-    int round = chooseRound(view);
-    DeviceBudget budget = DeviceBudget.of(run.definition());
-    // The model that a run began with must not return after its owner has gone back from it,
-    // unless the owner's model is too large now.
-    if (!run.algorithm().predictsAfter(run, round)
-        || (round < 0
-            && (KnownNetwork.hasPublicStart(run.definition())
-                || (store.bestOf(series).isPresent()
-                    && store.bestBeyond(series, budget).isEmpty())))) {
-      var _ = assess(view);
-      sayNoGain(run);
-      warnIfTooLarge(series, budget);
-      return true;
-    }
+      if (run.validatesEachRound() && provenance.isKeeper(run)) {
+        // Forged scores could otherwise choose a bad round, or hide a regression.
+        view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
+      }
+      int round = chooseRound(view);
+      DeviceBudget budget = DeviceBudget.of(run.definition());
+      // The model that a run began with must not return after its owner has gone back from it,
+      // unless the owner's model is too large now.
+      if (!run.algorithm().predictsAfter(run, round)
+          || (round < 0
+              && (KnownNetwork.hasPublicStart(run.definition())
+                  || (store.bestOf(series).isPresent()
+                      && store.bestBeyond(series, budget).isEmpty())))) {
+        var _ = assess(view);
+        sayNoGain(run);
+        warnIfTooLarge(series, budget);
+        return true;
+      }
       handOver(view, round, series, taker);
       warnIfTooLarge(series, budget);
     } catch (Violation e) {
@@ -206,9 +206,7 @@ view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores())
     int last = view.lastClosedRound();
     int best = view.resultRound();
     boolean isLastDispensable =
-        last > 0
-            && run.algorithm().predictsAfter(run, last - 1)
-            && !run.newMaskAfter(last);
+        last > 0 && run.algorithm().predictsAfter(run, last - 1) && !run.newMaskAfter(last);
     return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
   }
 
@@ -216,7 +214,9 @@ view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores())
       throws IOException, InterruptedException {
     RunDefinition run = view.run();
     Lineage.Replay replay = provenance.replay(run, round);
-    if (run.hasDifferentialPrivacy()) { view.validation().prove(replay.scores()); }
+    if (run.hasDifferentialPrivacy()) {
+      view.validation().prove(replay.scores());
+    }
     if (assess(view) == Assessment.Level.USELESS) {
       sayNoGain(run);
       return;

@@ -70,7 +70,7 @@ public final class TrainerWorkload implements Workload {
   public Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
       throws InterruptedException {
     arrange(run); // first, because a run that does not fit must reserve no budget
-    agent.consent().decideData(log, run, Optional.empty(), () -> false).enforce();
+    agent.consent().decideData(log, run, Optional.empty(), () -> false, () -> 0).enforce();
     TrainerSamples samples = new TrainerSamples(run, trainer, home, agent.consent(), say);
     int count = inTurn(run, samples::refresh);
     if (!run.isPrivate()) {

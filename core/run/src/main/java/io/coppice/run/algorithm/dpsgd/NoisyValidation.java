@@ -1,9 +1,9 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.schemas.Validity;
-import io.coppice.schemas.RoundValidated;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
+import io.coppice.schemas.RoundValidated;
+import io.coppice.schemas.Validity;
 import java.util.Optional;
 
 /**
@@ -50,6 +50,11 @@ final class NoisyValidation {
     // All rounds have the same records. A value from 0 to 1 has a variance of at most its mean.
     double sampling = rounds * ofRecord * baseline * error;
     return Optional.of(
-        new RoundValidated(round, error, Math.sqrt(variance * (1 + error * error) + sampling) / baseline, 1.0, Validity.VALID));
+        new RoundValidated(
+            round,
+            error,
+            Math.sqrt(variance * (1 + error * error) + sampling) / baseline,
+            1.0,
+            Validity.VALID));
   }
 }

@@ -1,10 +1,10 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.schemas.RoundValidated;
 import io.coppice.engine.model.Mask;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
+import io.coppice.schemas.RoundValidated;
 import java.util.Arrays;
 import java.util.Optional;
 

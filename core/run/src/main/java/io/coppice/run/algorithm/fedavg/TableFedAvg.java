@@ -17,7 +17,6 @@ import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -33,8 +32,8 @@ public final class TableFedAvg extends NetworkAlgorithm {
   /** Largest change of a parameter in a round / learning rate. Clipped gradients need little. */
   private static final double RANGE = 4;
 
-/** The largest default learning rate. */
-public static final double MAX_LEARNING_RATE = 0.5;
+  /** The largest default learning rate. */
+  public static final double MAX_LEARNING_RATE = 0.5;
 
   @Override
   public String name() {
@@ -50,8 +49,8 @@ public static final double MAX_LEARNING_RATE = 0.5;
   public List<Choice<?>> defaults() {
     return List.of(
         new Choice<>(Settings.NETWORK, Architecture.TABULAR, "the data are a table"),
-new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "the network is small already"),
-new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
+        new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "the network is small already"),
+        new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
   }
 
   @Override
@@ -60,7 +59,6 @@ new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
         Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
         Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
         Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
-        
         Settings.BITS.otherwise(FedAvg::bits),
         Settings.IMPORTANCE_ENCODING.otherwise(
             run -> run.getPrivacy() == null ? TensorEncoding.FLOAT32 : TensorEncoding.INT64));
@@ -77,7 +75,7 @@ new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
   public void check(RunDefinition run, Problems problems) {
     super.check(run, problems);
     TrainingRun definition = run.definition();
-    
+
     problems.expect(
         ImportedNetwork.isBuiltIn(definition)
             && definition.getArchitecture().getNetwork().equals(Architecture.TABULAR)
@@ -87,7 +85,10 @@ new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
         name(),
         Architecture.TABULAR);
     problems.expect(
-        definition.getInitialPruning() == null, Settings.INITIAL_PRUNING, "Algorithm %s has no initial pruning; leave pruning.initial out, or set algorithm=fedavg.", name());
+        definition.getInitialPruning() == null,
+        Settings.INITIAL_PRUNING,
+        "Algorithm %s has no initial pruning; leave pruning.initial out, or set algorithm=fedavg.",
+        name());
     problems.expect(
         definition.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         Settings.EVALUATION_MODE,

@@ -1,23 +1,20 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.learning.training.ClippedTrainer;
-import java.nio.FloatBuffer;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
+import io.coppice.learning.training.ClippedTrainer;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.pruning.UnitMasks;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationSums;
-import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.LocalTraining;
+import java.nio.FloatBuffer;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Optional;
@@ -36,8 +33,8 @@ final class TableWork implements ClientWork {
 
   private final ClippedTrainer trainer;
 
-/** The importance since the last upload, for all parameters in layout order. */
-private final float[] importance;
+  /** The importance since the last upload, for all parameters in layout order. */
+  private final float[] importance;
 
   TableWork(RunDefinition run, String agentId, AgentData data, Device device) {
     this.run = run;
@@ -46,8 +43,8 @@ private final float[] importance;
     this.train = data.train().cached();
     this.heldOut = data.holdOut().map(Dataset::cached);
     this.device = device;
-this.trainer = new ClippedTrainer(run.architecture(), run.loss(), training.getBatchSize());
-this.importance = new float[run.layout().size()];
+    this.trainer = new ClippedTrainer(run.architecture(), run.loss(), training.getBatchSize());
+    this.importance = new float[run.layout().size()];
   }
 
   @Override
@@ -58,14 +55,24 @@ this.importance = new float[run.layout().size()];
   @Override
   public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
     return Optional.of(device.compute(() -> update(model, turn)));
-}
+  }
 
-private ClientUpdate update(RunModel model, Turn turn) {
-long start = System.nanoTime();
-int round = model.nextRound();
-float[] errors = heldOut.map(rows -> validate(model, rows)).orElseGet(() -> ValidationSums.abstention(SECRET));
-LocalUpdate update = trainer.train(train, samples(round), model.parameters(), model.mask(), run.learningRate(round),
-run.accumulatesImportance() || run.uploadsImportanceIn(round) ? importance : null, () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
+  private ClientUpdate update(RunModel model, Turn turn) {
+    long start = System.nanoTime();
+    int round = model.nextRound();
+    float[] errors =
+        heldOut
+            .map(rows -> validate(model, rows))
+            .orElseGet(() -> ValidationSums.abstention(SECRET));
+    LocalUpdate update =
+        trainer.train(
+            train,
+            samples(round),
+            model.parameters(),
+            model.mask(),
+            run.learningRate(round),
+            run.accumulatesImportance() || run.uploadsImportanceIn(round) ? importance : null,
+            () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
     double seconds = ClientUpdate.secondsSince(start);
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
     double done = (double) update.steps() / training.getLocalSteps();
@@ -82,16 +89,20 @@ run.accumulatesImportance() || run.uploadsImportanceIn(round) ? importance : nul
   }
 
   /** Puts any importance that is due before the validation errors. It then restarts from zero. */
-private float[] upload(int round, float[] errors) {
-if (!run.uploadsImportanceIn(round)) { return errors; }
-float[] upload = FloatBuffer.allocate(run.uploadValues(round)).put(importance).put(errors).array();
-Arrays.fill(importance, 0);
-return upload;
-}
+  private float[] upload(int round, float[] errors) {
+    if (!run.uploadsImportanceIn(round)) {
+      return errors;
+    }
+    float[] upload =
+        FloatBuffer.allocate(run.uploadValues(round)).put(importance).put(errors).array();
+    Arrays.fill(importance, 0);
+    return upload;
+  }
 
-private float[] validate(RunModel model, Dataset rows) {
-CappedError capped = new CappedError(run.architecture(), run.loss(), ValidationSums.CAP);
-return ValidationSums.upload(mean(capped.of(model.parameters(), model.mask(), rows)),
+  private float[] validate(RunModel model, Dataset rows) {
+    CappedError capped = new CappedError(run.architecture(), run.loss(), ValidationSums.CAP);
+    return ValidationSums.upload(
+        mean(capped.of(model.parameters(), model.mask(), rows)),
         mean(capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), rows)));
   }
 
@@ -99,7 +110,10 @@ return ValidationSums.upload(mean(capped.of(model.parameters(), model.mask(), ro
     return Arrays.stream(errors).average().orElseThrow();
   }
 
-  /** Draws the round's rows. A private run draws them secretly, so that repeating it without this agent cannot reveal its update. */
+  /**
+   * Draws the round's rows. A private run draws them secretly, so that repeating it without this
+   * agent cannot reveal its update.
+   */
   private int[] samples(int round) {
     long seed = run.isPrivate() ? SECRET.nextLong() : run.definition().getSeed();
     return new BatchSequence(train.size(), seed, agentId)

@@ -1,9 +1,10 @@
 package io.coppice.run.algorithm.statistics;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.statistics.NoisyHistograms;
+import io.coppice.data.statistics.TableHistograms;
 import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
@@ -12,7 +13,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.settings.Settings;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
@@ -20,8 +21,8 @@ import java.util.function.Function;
 import java.util.function.IntConsumer;
 
 /**
- * One round of {@link NoisyHistograms}. It takes the place of {@link Statistics} before a training
- * run with differential privacy.
+ * One round of {@link TableHistograms}, from which a table's preprocessing follows. A private run
+ * adds noise, and an open run counts exactly.
  */
 public final class Histograms extends SumAlgorithm {
 
@@ -29,6 +30,14 @@ public final class Histograms extends SumAlgorithm {
 
   /** Their part of the mu squared that statistics and training spend together. */
   public static final double SHARE = 0.1;
+
+  /** Leaves room in an id for the suffix and a number. */
+  private static final int MAX_STEM_CHARS = 48;
+
+  /** The id of the histograms before a training run. Further attempts add a number. */
+  public static String idBefore(String training) {
+    return training.substring(0, Math.min(training.length(), MAX_STEM_CHARS)) + "-statistics";
+  }
 
   /** The mu squared of the training that follows histograms with this one. */
   public static double ofTraining(double muSquared) {
@@ -47,12 +56,14 @@ public final class Histograms extends SumAlgorithm {
 
   @Override
   public boolean precedes(RunDefinition run, String training) {
-    return Statistics.isBefore(run, training);
+    return run.id().replaceFirst("-\\d+$", "").equals(idBefore(training));
   }
 
   @Override
   public double muSquaredOfTraining(RunDefinition run) {
-    return ofTraining(GaussianAccountant.muSquared(run.definition()));
+    return run.preparesNoiselessTraining()
+        ? 0
+        : ofTraining(GaussianAccountant.muSquared(run.definition()));
   }
 
   @Override
@@ -60,8 +71,10 @@ public final class Histograms extends SumAlgorithm {
     return Optional.of(read(run, totals(run, last)).proposal().spec());
   }
 
-  private static NoisyHistograms histograms(TrainingRun run) {
-    return new NoisyHistograms(LogData.read(run.getData()));
+  private static TableHistograms histograms(TrainingRun run) {
+    return new TableHistograms(
+        LogData.read(run.getData()),
+        run.getPrivacy() != null && !run.getPrivacy().getNoiselessTraining());
   }
 
   @Override
@@ -77,22 +90,28 @@ public final class Histograms extends SumAlgorithm {
   @Override
   public void check(RunDefinition run, Problems problems) {
     super.check(run, problems);
+    int columns = run.dataSpec().columns().size();
     problems.expect(
-        run.hasDifferentialPrivacy(),
-        Settings.ALGORITHM,
-        "Algorithm histograms needs privacy.epsilon, such as 2.");
-    Statistics.checkColumns(run, problems);
+        columns >= 1 && columns <= TableHistograms.MAX_COLUMNS,
+        DataSettings.COLUMNS,
+        "Histograms need a table with 1 to %,d columns, not %,d.",
+        TableHistograms.MAX_COLUMNS,
+        columns);
   }
 
   @Override
   public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
-    return AgentData.of(
-        data.privately().apply(histograms(run.definition()).preprocess(data.train())));
+    TableHistograms histograms = histograms(run.definition());
+    Dataset rows =
+        run.isPrivate()
+            ? histograms.preprocess(data.train())
+            : histograms.preprocessOpenly(data.train());
+    return AgentData.of(run.isPrivate() ? data.privately().apply(rows) : rows);
   }
 
   @Override
-  public long[] sum(RunDefinition run, Dataset person, List<long[]> earlier) {
-    return sumOfUnit(run, earlier).apply(person);
+  public long[] sum(RunDefinition run, Dataset data, List<long[]> earlier) {
+    return histograms(run.definition()).ofRows(data);
   }
 
   @Override
@@ -100,18 +119,38 @@ public final class Histograms extends SumAlgorithm {
     return histograms(run.definition())::ofPerson;
   }
 
+  /**
+   * Without noise in training, machines get no protection. A few of them would drown in the noise.
+   */
+  @Override
+  protected int[][] units(RunDefinition run, Dataset data) {
+    return run.preparesNoiselessTraining() && data.grouping().describesNoPeople()
+        ? data.groupedBy(row -> row)
+        : super.units(run, data);
+  }
+
   @Override
   public String describe(RunDefinition run, List<long[]> totals) {
-    NoisyHistograms.Result found = read(run, totals);
-    return "The histograms count about %,d people, with noise. %s"
+    TableHistograms.Result found = read(run, totals);
+    return "The histograms count %s. %s"
         .formatted(
-            found.people(),
+            size(run, found),
             String.join(" ", found.proposal().notes().stream().map(Diagnostic::toString).toList()))
         .strip();
   }
 
+  /** How many were counted, such as {@code about 1,200 people}. */
+  public static String size(RunDefinition run, TableHistograms.Result found) {
+    return run.isPrivate()
+        ? "about %s people".formatted(Figures.count(found.people()))
+        : Figures.count(found.rows(), "row");
+  }
+
   /** The result of a run, from the total of its round. */
-  public static NoisyHistograms.Result read(RunDefinition run, List<long[]> totals) {
+  public static TableHistograms.Result read(RunDefinition run, List<long[]> totals) {
+    if (!run.isPrivate()) {
+      return histograms(run.definition()).read(totals.getFirst(), 0, 0);
+    }
     int keepers = run.keepers().size();
     return histograms(run.definition())
         .read(

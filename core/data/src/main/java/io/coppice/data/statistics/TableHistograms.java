@@ -1,6 +1,5 @@
 package io.coppice.data.statistics;
 
-import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.user.DataFormatException;
@@ -11,9 +10,10 @@ import io.coppice.data.Moments;
 import io.coppice.data.Notes;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.Proposal;
+import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Target;
 import io.coppice.data.table.SchemaSkew;
-import io.coppice.data.table.ValueGroup;
+import io.coppice.data.table.TableSamples;
 import io.coppice.engine.nn.Shape;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -23,25 +23,25 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
- * The statistics of a table under differential privacy: one histogram for each column with ramps,
- * one for the label, and the number of people. Their cells follow from the operator's schema or
- * table alone.
+ * The statistics of a table: one histogram for each numeric column, one for the label, and the
+ * number of people. Their cells follow from the schema alone.
  */
-public final class NoisyHistograms {
+public final class TableHistograms {
 
   /** What a person adds to each histogram. Its rows share that equally. */
   public static final long PERSON = 1 << 16;
 
-  private static final int ASKED_RAMPS = 16;
-  private static final int MAX_RAMPS = 16;
+  public static final int MAX_COLUMNS = 1000;
 
-  /** Each of the operator's knots counts as so many people, so that noise cannot erase them all. */
-  private static final long AT_KNOT = 10;
+  /** In a training with noise, each further ramp adds noise. */
+  private static final int MAX_NOISY_RAMPS = 16;
+
+  /** People are also counted by their number of rows: 1, 2, 4 and so on, up to 65,536. */
+  private static final int SIZES = 17;
 
   /** A class of fewer people, times {@link Result#noise}, drowns in the noise of training. */
   private static final int LEARNABLE = 100;
@@ -61,16 +61,14 @@ public final class NoisyHistograms {
   /** Marks a missing number, because inputs are never NaN. */
   private static final float MISSING = Float.MAX_VALUE;
 
-  /** The knots for a number to predict, in the operator's deviations from the operator's mean. */
-  private static final List<Double> TARGET_KNOTS =
-      IntStream.rangeClosed(-4, 4).mapToObj(k -> k / 2.0).toList();
-
   /**
    * @param people an estimate, at least 1
+   * @param rows an estimate; for a training with noise, the same as {@code people}
    * @param noise the root of the number of keepers, divided by mu of statistics and training
    * @param contradictions why a training with these classes and ranges would waste its budget
    */
-  public record Result(Proposal proposal, long people, double noise, List<String> contradictions) {}
+  public record Result(
+      Proposal proposal, long people, long rows, double noise, List<String> contradictions) {}
 
   private final DataSpec asked;
 
@@ -80,26 +78,20 @@ public final class NoisyHistograms {
   private final List<Cells> columns = new ArrayList<>();
   private final Cells target;
 
-  /** The sum has the columns, then the people, then the label. */
+  /** The sum has the columns, then any {@link #SIZES}, then the people, then the label. */
   private final int peopleAt;
 
-  /**
-   * Linear inputs need deviations that include the tails. Earlier questions have none, and keep
-   * their results.
-   */
-  private final boolean keepsTails;
+  private final boolean trainsWithNoise;
 
   /**
-   * @param asked its knots give the cells, and its words and classes stay
+   * @param asked the schema. The outer knots of a column give its cells, and categories and classes
+   *     stay
+   * @param trainsWithNoise whether the training has differential privacy. Otherwise its steps
+   *     depend on the number of rows, so those are counted, too
    */
-  public NoisyHistograms(DataSpec asked) {
+  public TableHistograms(DataSpec asked, boolean trainsWithNoise) {
     this.asked = asked;
-    this.keepsTails =
-        asked.columns().stream()
-            .anyMatch(
-                column ->
-                    column instanceof Feature.Number number
-                        && number.ramps().filter(PiecewiseLinearEncoding::linear).isPresent());
+    this.trainsWithNoise = trainsWithNoise;
     List<Feature> unscaled = new ArrayList<>();
     int input = 0;
     int first = 0;
@@ -110,10 +102,7 @@ public final class NoisyHistograms {
             new Cells(
                 input,
                 first,
-                number.declared()
-                    ? new RangeGrid(
-                        knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity())
-                    : new KnotGrid(knots)));
+                new RangeGrid(knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity())));
         first += columns.getLast().length();
         unscaled.add(
             new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING))
@@ -124,55 +113,16 @@ public final class NoisyHistograms {
       input += unscaled.getLast().inputs();
     }
     this.raw = asked.withColumns(unscaled);
-    this.peopleAt = first;
-    this.target =
-        new Cells(
-            0,
-            first + 1,
-            asked
-                .target()
-                .filter(_ -> isDeclared(asked))
-                .map(NoisyHistograms::rangeOf)
-                .orElseGet(() -> new KnotGrid(TARGET_KNOTS)));
-  }
-
-  /** Whether a question follows from a schema alone. */
-  private static boolean isDeclared(DataSpec spec) {
-    return spec.columns().stream().allMatch(Feature::declared);
+    this.peopleAt = first + (trainsWithNoise ? 0 : SIZES);
+    this.target = new Cells(0, peopleAt + 1, rangeOf(asked.target().orElse(Target.ofRange(0, 1))));
   }
 
   /** Undoes {@link Target#ofRange}. */
-  private static Grid rangeOf(Target target) {
+  private static RangeGrid rangeOf(Target target) {
     return new RangeGrid(
         target.mean() - 2 * target.deviation(),
         target.mean() + 2 * target.deviation(),
         number -> (number - target.mean()) / target.deviation());
-  }
-
-  /**
-   * What to ask: a table's own proposal, with as many knots as its rows allow. To predict a number,
-   * columns also get a linear input.
-   *
-   * @throws DataFormatException as {@link ValueGroup#of}
-   */
-  public static DataSpec question(Dataset table, DataSpec proposed) {
-    List<List<ValueGroup>> groups =
-        table.size() == 0 ? List.of() : ValueGroup.of(table, proposed, false);
-    List<Feature> finer = new ArrayList<>(proposed.columns());
-    for (int c = 0; c < finer.size(); c++) {
-      if (finer.get(c) instanceof Feature.Category category && table.size() > 0) {
-        finer.set(
-            c, new Feature.Category(category.name(), category.values(), category.gaps(), false));
-      } else if (finer.get(c) instanceof Feature.Number number && !number.declared()) {
-        SortedMap<Double, Long> counts = new TreeMap<>();
-        groups.get(c).stream()
-            .filter(group -> Float.isFinite(group.number()))
-            .forEach(group -> counts.merge((double) group.number(), group.rows(), Long::sum));
-        var ramps = PiecewiseLinearEncoding.withAtMost(ASKED_RAMPS, counts, 0);
-        finer.set(c, number.with(ramps.or(number::ramps)));
-      }
-    }
-    return proposed.withColumns(finer).withLinearInputs().with(proposed.classes(), List.of());
   }
 
   /** The number of values in the sum. */
@@ -184,26 +134,51 @@ public final class NoisyHistograms {
 
   /** The largest Euclidean norm of {@link #ofPerson}. */
   public double sensitivity() {
-    return PERSON * Math.sqrt(columns.size() + 2);
+    return PERSON * Math.sqrt(columns.size() + (trainsWithNoise ? 2 : 3));
   }
 
   /**
    * A table as {@link #ofPerson} takes it. No value makes this fail.
    *
-   * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or if samples have several
-   *     rows
+   * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or for windows before a
+   *     training with noise
    */
   public Dataset preprocess(Dataset table) {
-    if (table.width() > 1) {
+    if (trainsWithNoise && table.width() > 1) {
       throw new DataFormatException("The run counts single rows, but these samples are windows.");
     }
-    return table
+    return (trainsWithNoise ? table : TableSamples.withoutWindows(table))
         .preprocessByRecord(raw, new Shape(raw.inputs(), 1, 1))
         .noting(SchemaSkew.ofTarget(table, asked));
   }
 
+  /**
+   * Like {@link #preprocess}, for an open run, which may read any column.
+   *
+   * @throws DataFormatException if a column is missing
+   */
+  public Dataset preprocessOpenly(Dataset table) {
+    return TableSamples.withoutWindows(table)
+        .preprocessToPredict(raw, new Shape(raw.inputs(), 1, 1));
+  }
+
   /** What the {@linkplain #preprocess preprocessed} rows of one person add to the sum. */
   public long[] ofPerson(Dataset rows) {
+    long[] sum = ofRows(rows);
+    Arrays.setAll(sum, i -> sum[i] / rows.size());
+    if (!trainsWithNoise) {
+      // The two nearest sizes share the person, so that their mean is its number of rows.
+      int size = Math.min(rows.size(), (1 << (SIZES - 1)) - 1);
+      int lower = Integer.highestOneBit(size);
+      int cell = peopleAt - SIZES + Integer.numberOfTrailingZeros(lower);
+      sum[cell + 1] = PERSON * (size - lower) / lower;
+      sum[cell] = PERSON - sum[cell + 1];
+    }
+    return sum;
+  }
+
+  /** What preprocessed rows add to the sum if each counts as a person. */
+  public long[] ofRows(Dataset rows) {
     long[] sum = new long[length()];
     float[] inputs = new float[rows.sampleSize()];
     for (int row = 0; row < rows.size(); row++) {
@@ -214,7 +189,6 @@ public final class NoisyHistograms {
       sum[peopleAt] += PERSON;
       sum[labelCell(rows, row)] += PERSON;
     }
-    Arrays.setAll(sum, i -> sum[i] / rows.size());
     return sum;
   }
 
@@ -239,20 +213,23 @@ public final class NoisyHistograms {
     double[] counts = Arrays.stream(signed).map(count -> Math.max(0, count)).toArray();
     double spread = deviation / PERSON;
     long people = Math.max(1, Math.round(counts[peopleAt]));
-    int most =
-        Math.min(MAX_RAMPS, PiecewiseLinearEncoding.mostRamps(people, asked.columns().size()));
+    long rows = trainsWithNoise ? people : Math.round(people * rowsPerPerson(counts, spread));
+    int most = PiecewiseLinearEncoding.mostRamps(rows, asked.columns().size());
+    if (trainsWithNoise) {
+      most = Math.min(most, MAX_NOISY_RAMPS);
+    }
     Notes notes = new Notes();
     double many = Math.max(6 * spread, people / 20.0);
     Map<String, Double> outside = new LinkedHashMap<>();
     List<Feature> found = new ArrayList<>(asked.columns());
     for (int c = 0, next = 0; c < found.size(); c++) {
       if (found.get(c) instanceof Feature.Number number && number.ramps().isPresent()) {
-        outside.put(number.name(), columns.get(next).outside(signed));
+        outside.put(number.name(), columns.get(next).outside(signed, spread));
         found.set(c, column(number, columns.get(next++), signed, spread, most));
       }
     }
     if (asked.target().isPresent()) {
-      outside.put(asked.label().orElse("the label"), target.outside(signed));
+      outside.put(asked.label().orElse("the label"), target.outside(signed, spread));
     }
     List<String> contradictions = new ArrayList<>();
     outside.values().removeIf(count -> count <= many);
@@ -274,15 +251,28 @@ public final class NoisyHistograms {
     notes.warnIf(
         unknown > 4 * spread,
         "unknown-classes",
-        "About %,.0f people have no label, or a class that %s lacks, so training skips them.",
-        unknown,
-        isDeclared(asked) ? "the schema" : "--data");
+        "About %,.0f people have no label, or a class that the schema lacks, so training skips them.",
+        unknown);
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
         asked.target().isPresent()
             ? spec.predicting(target(Moments.of(target.values(signed, spread))))
-            : spec.with(asked.classes(), shares(counts, LEARNABLE * noise, notes));
-    return new Result(new Proposal(labelled, notes.list()), people, noise, contradictions);
+            : spec.with(asked.classes(), shares(counts, spread, LEARNABLE * noise, notes));
+    return new Result(new Proposal(labelled, notes.list()), people, rows, noise, contradictions);
+  }
+
+  /** Leaves out the sizes that may be mere noise, because a false large one would dominate. */
+  private double rowsPerPerson(double[] counts, double spread) {
+    double people = 0;
+    double rows = 0;
+    for (int size = 0; size < SIZES; size++) {
+      double count = counts[peopleAt - SIZES + size];
+      if (count > 4.5 * spread) {
+        people += count;
+        rows += Math.scalb(count, size);
+      }
+    }
+    return people == 0 ? 1 : rows / people;
   }
 
   /** A misspelt class shows as an empty class and as skipped people, even if they are few. */
@@ -313,15 +303,21 @@ public final class NoisyHistograms {
                     + ", so check its spelling."));
   }
 
-  private static Feature column(
+  private Feature column(
       Feature.Number asked, Cells cells, double[] counts, double spread, int mostRamps) {
     SortedMap<Double, Long> values = cells.values(counts, spread);
     double missing = counts[cells.of(MISSING)];
     Moments moments = Moments.of(values);
+    // Noise can hide a long tail, and a training without noise refuses the huge inputs that follow.
+    List<Double> knots = asked.ramps().orElseThrow().knots();
+    double leastDeviation =
+        trainsWithNoise || spread == 0
+            ? 0
+            : Moments.rounded((knots.getLast() - knots.getFirst()) / 100, 2);
     return new Feature.Number(
             asked.name(),
             moments.mean(),
-            moments.deviation(),
+            Math.max(moments.deviation(), leastDeviation),
             OptionalDouble.empty(),
             PiecewiseLinearEncoding.withAtMost(
                     mostRamps, values, missing > 3 * spread ? (long) missing : 0)
@@ -338,7 +334,7 @@ public final class NoisyHistograms {
   }
 
   /** Raises tiny shares, because a heavy class lowers what people of all other classes add. */
-  private List<Double> shares(double[] counts, double learnable, Notes notes) {
+  private List<Double> shares(double[] counts, double spread, double learnable, Notes notes) {
     double[] ofClass = Arrays.copyOfRange(counts, peopleAt + 1, length() - 1);
     List<String> rare =
         IntStream.range(0, ofClass.length)
@@ -346,38 +342,26 @@ public final class NoisyHistograms {
             .mapToObj(asked.classes()::get)
             .toList();
     notes.warnIf(
-        !rare.isEmpty(),
+        trainsWithNoise && !rare.isEmpty(),
         "class-below-noise",
         "Fewer than about %,.0f people have class %s, so the privacy noise may keep the model"
             + " from learning it.",
         learnable,
         DataSpec.listed(rare));
-    double least = Math.max(learnable, Arrays.stream(ofClass).max().orElse(0) / MAX_UNEVEN);
+    double least =
+        trainsWithNoise
+            ? Math.max(learnable, Arrays.stream(ofClass).max().orElse(0) / MAX_UNEVEN)
+            : Math.max(spread, RareValueSuppression.MIN_PEOPLE);
     Arrays.setAll(ofClass, c -> Math.max(ofClass[c], least));
     double all = Arrays.stream(ofClass).sum();
     return Arrays.stream(ofClass).mapToObj(count -> Moments.rounded(count / all, 3)).toList();
-  }
-
-  /** The cells of one histogram, without that of missing values. */
-  sealed interface Grid permits KnotGrid, RangeGrid {
-    int length();
-
-    int cell(float value);
-
-    /** People by value, from noisy counts by cell and the deviation of their noise. */
-    SortedMap<Double, Long> values(double[] counts, double spread);
-
-    /** The people outside a declared range. */
-    default double outside(double[] counts) {
-      return 0;
-    }
   }
 
   /**
    * A grid for one input, from position {@code first} of the sum on. One more cell counts missing
    * values.
    */
-  private record Cells(int input, int first, Grid grid) {
+  private record Cells(int input, int first, RangeGrid grid) {
     int length() {
       return grid.length() + 1;
     }
@@ -390,99 +374,12 @@ public final class NoisyHistograms {
       return grid.values(own(counts), spread);
     }
 
-    double outside(double[] counts) {
-      return grid.outside(own(counts));
+    double outside(double[] counts, double spread) {
+      return grid.outside(own(counts), spread);
     }
 
     private double[] own(double[] counts) {
       return Arrays.copyOfRange(counts, first, first + grid.length());
-    }
-  }
-
-  /**
-   * One cell for each edge, because codes and zeros are frequent, and one for each gap. Edges are
-   * the knots, and ever wider steps outside.
-   */
-  private final class KnotGrid implements Grid {
-
-    /**
-     * Edges on each side, up to 64 times the knots' range. A thin tail shows only in wide cells.
-     */
-    private final int outer = keepsTails ? 8 : 19;
-
-    /** The people in a gap are spread over so many values. */
-    private static final int PLACES = 4;
-
-    private final double[] edges;
-    private final float[] compared;
-
-    KnotGrid(List<Double> knots) {
-      edges = new double[knots.size() + 2 * outer];
-      for (int k = 0; k < knots.size(); k++) {
-        edges[outer + k] = knots.get(k);
-      }
-      for (int k = 0; k < outer; k++) {
-        double distance =
-            (knots.getLast() - knots.getFirst())
-                * StrictMath.pow(2, keepsTails ? k - 1 : k / 2.0 - 3);
-        edges[outer - 1 - k] = knots.getFirst() - distance;
-        edges[outer + knots.size() + k] = knots.getLast() + distance;
-      }
-      compared = floats(edges.length, e -> edges[e]);
-    }
-
-    @Override
-    public int length() {
-      return 2 * edges.length - 1;
-    }
-
-    @Override
-    public int cell(float value) {
-      int found = Arrays.binarySearch(compared, value + 0f); // not -0
-      return Math.clamp(found >= 0 ? 2 * found : -2 * found - 3, 0, length() - 1);
-    }
-
-    /** People by value, without the cells that may hold nothing but noise. */
-    @Override
-    public SortedMap<Double, Long> values(double[] counts, double spread) {
-      SortedMap<Double, Long> values = new TreeMap<>();
-      int lowest = endOfTail(counts, spread, 2 * outer - 1, -2);
-      int highest = endOfTail(counts, spread, length() - 2 * outer, 2);
-      for (int cell = 0; cell < length(); cell++) {
-        double low = edges[cell / 2];
-        double high = edges[(cell + 1) / 2];
-        boolean isEdge = cell % 2 == 0;
-        boolean isInside = cell >= 2 * outer && cell < length() - 2 * outer;
-        if (isEdge && isInside) {
-          values.merge(low, AT_KNOT, Long::sum);
-        }
-        // Far outside, a false count would ruin the deviation.
-        double least =
-            spread * (isEdge ? (isInside ? 2 : 5) : cell >= lowest && cell <= highest ? 1 : 5);
-        long each = Math.round(counts[cell] / PLACES);
-        for (int place = 0; place < PLACES && each > 0 && counts[cell] > least; place++) {
-          values.merge(low + (high - low) * (place + 0.5) / PLACES, each, Long::sum);
-        }
-      }
-      return values;
-    }
-
-    /**
-     * The last gap of a tail whose cells stand out from the noise together, even if none does alone
-     * (Page's CUSUM). Without a tail, the gap before {@code from}.
-     */
-    private int endOfTail(double[] counts, double spread, int from, int step) {
-      int end = from - step;
-      double excess = 0;
-      double largest = 0;
-      for (int cell = from; keepsTails && cell > 0 && cell < length(); cell += step) {
-        excess += Math.max(0, counts[cell]) - 1.3 * spread;
-        if (excess > largest) {
-          largest = excess;
-          end = cell;
-        }
-      }
-      return end;
     }
   }
 }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class NoisyHistogramsTest {
+class TableHistogramsTest {
 
   private static final List<String> WILD = List.of("", "0", "-0.0", "1e30", "-1e30", "1e-40");
 
@@ -37,16 +37,16 @@ class NoisyHistogramsTest {
   }
 
   /** The operator knows only people from 20 to 40. */
-  private NoisyHistograms histograms(IntFunction<Object> label) throws IOException {
+  private TableHistograms histograms(IntFunction<Object> label) throws IOException {
     Dataset own =
         table(
             "operator",
             200,
             i -> "P%d,%s,%s,%s".formatted(i, 20 + i / 10.0, i % 47 / 4.0, label.apply(i)));
-    return new NoisyHistograms(NoisyHistograms.question(own, own.spec()));
+    return new TableHistograms(TableHistograms.question(own, own.spec()));
   }
 
-  private static long[] sum(NoisyHistograms histograms, Dataset table) {
+  private static long[] sum(TableHistograms histograms, Dataset table) {
     Dataset rows = histograms.preprocess(table);
     long[] sum = new long[histograms.length()];
     for (int[] person : rows.records()) {
@@ -64,7 +64,7 @@ class NoisyHistogramsTest {
     Random random = new Random(seed);
     IntFunction<Object> label = i -> seed % 2 == 1 ? i * 1.01 : i % 2 == 0 ? "ill" : "well";
     IntFunction<Object> cell = i -> i < WILD.size() ? WILD.get(i) : random.nextDouble(60);
-    NoisyHistograms histograms = histograms(label);
+    TableHistograms histograms = histograms(label);
     Dataset all =
         table(
             "agent",
@@ -91,7 +91,7 @@ class NoisyHistogramsTest {
   @Test
   void knotsAndSharesFollowAllPartnersDespiteTheNoise() throws IOException {
     Random random = new Random(1);
-    NoisyHistograms histograms = histograms(i -> i % 2 == 0 ? "ill" : "well");
+    TableHistograms histograms = histograms(i -> i % 2 == 0 ? "ill" : "well");
     Dataset all =
         table(
             "agents",
@@ -103,13 +103,13 @@ class NoisyHistogramsTest {
                         random.nextDouble(20, 90),
                         random.nextDouble(12),
                         i % 10 == 0 ? "ill" : i % 25 == 1 ? "unheard-of" : "well"));
-    double deviation = 10.0 * NoisyHistograms.PERSON;
+    double deviation = 10.0 * TableHistograms.PERSON;
     long[] total =
         Arrays.stream(sum(histograms, all))
             .map(count -> count + (long) random.nextGaussian(0, deviation))
             .toArray();
 
-    NoisyHistograms.Result found = histograms.read(total, deviation, 2);
+    TableHistograms.Result found = histograms.read(total, deviation, 2);
     DataSpec spec = found.proposal().spec();
     assertThat(found.people()).isCloseTo(5000, within(40L));
     assertThat(spec.shares().getFirst()).isCloseTo(0.104, within(0.01));
@@ -122,7 +122,7 @@ class NoisyHistogramsTest {
   /** No cell of the tail has five times the noise, which a cell would need alone. */
   @Test
   void aThinTailCountsToPredictANumber() throws IOException {
-    NoisyHistograms histograms = histograms(i -> i / 7.0);
+    TableHistograms histograms = histograms(i -> i / 7.0);
     long[] sum =
         sum(
             histograms,
@@ -137,7 +137,7 @@ class NoisyHistogramsTest {
     Feature.Number age =
         (Feature.Number)
             histograms
-                .read(sum, 45.0 * NoisyHistograms.PERSON, 1)
+                .read(sum, 45.0 * TableHistograms.PERSON, 1)
                 .proposal()
                 .spec()
                 .columns()
