@@ -32,6 +32,7 @@
     <module>core/data</module>
     <module>core/learning</module>
     <module>core/inference</module>
+    <module>core/protocol</module>
     <module>core/run</module>
     <module>core/planner</module>
     <module>federation/embedded</module>
@@ -196,6 +197,11 @@
       <dependency>
         <groupId>io.coppice</groupId>
         <artifactId>coppice-learning</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-protocol</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -19,7 +19,7 @@
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-run</artifactId>
+      <artifactId>coppice-protocol</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

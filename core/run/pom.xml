@@ -11,12 +11,12 @@
   </parent>
   <artifactId>coppice-run</artifactId>
   <name>Coppice: run</name>
-  <description>The rules of a run: definition, ledger, model, policies, log and live state.</description>
+  <description>Training on the log: settings, algorithms, model, policies and live state.</description>
 
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-schemas</artifactId>
+      <artifactId>coppice-protocol</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
@@ -35,25 +35,6 @@
   </dependencies>
   <build>
     <plugins>
-      <!-- Classes for the state of a run, as its coordinator stores it. -->
-      <plugin>
-        <groupId>org.apache.avro</groupId>
-        <artifactId>avro-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <phase>generate-sources</phase>
-            <goals>
-              <goal>schema</goal>
-            </goals>
-            <configuration>
-              <sourceDirectory>${project.basedir}/src/main/avro</sourceDirectory>
-              <outputDirectory>${project.build.directory}/generated-sources/avro</outputDirectory>
-              <stringType>String</stringType>
-              <fieldVisibility>PRIVATE</fieldVisibility>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
       <!-- Ledgers and a policy, for the planner's tests. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -21,7 +21,7 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-run</artifactId>
+      <artifactId>coppice-protocol</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -3,7 +3,7 @@ package io.coppice.aggregator;
 import static java.util.Objects.requireNonNullElse;
 
 import io.coppice.common.user.UserError;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;

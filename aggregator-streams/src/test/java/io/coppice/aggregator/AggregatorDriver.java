@@ -1,11 +1,12 @@
 package io.coppice.aggregator;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.aggregator.task.TaskSetup;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Architecture;
@@ -240,7 +241,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   /** Events of the ledger since the last call, of all runs. */
   public List<LedgerEntry> ledger() {
     boolean isLarge =
-        runs.values().stream().anyMatch(run -> RunDefinition.of(run, 0).hasShortLedger());
+        runs.values().stream().anyMatch(run -> TrainingPlan.of(run, 0).hasShortLedger());
     return read(isLarge ? Topic.ROSTERS : Topic.ROUNDS, serdes.rounds);
   }
 

@@ -9,7 +9,7 @@ import static io.coppice.aggregator.AggregatorDriver.values;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.coppice.engine.encoding.Encoding;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Basis;

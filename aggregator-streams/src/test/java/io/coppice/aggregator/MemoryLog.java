@@ -2,7 +2,7 @@ package io.coppice.aggregator;
 
 import io.coppice.aggregator.task.History;
 import io.coppice.aggregator.task.RawRecord;
-import io.coppice.run.log.Place;
+import io.coppice.protocol.log.Place;
 import io.coppice.schemas.Topic;
 import java.util.Collection;
 import java.util.EnumMap;

@@ -4,7 +4,7 @@ import static io.coppice.aggregator.AggregatorDriver.PARAMETERS;
 import static io.coppice.aggregator.AggregatorDriver.RUN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.ledger.RunProgress;
+import io.coppice.protocol.ledger.RunProgress;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Basis;

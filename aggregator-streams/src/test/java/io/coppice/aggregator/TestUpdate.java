@@ -1,7 +1,7 @@
 package io.coppice.aggregator;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Shards;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Shards;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.ShardDigest;

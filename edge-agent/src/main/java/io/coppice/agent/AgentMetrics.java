@@ -1,9 +1,9 @@
 package io.coppice.agent;
 
 import io.coppice.engine.Network;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.log.IgnoredRecord;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundEvaluated;

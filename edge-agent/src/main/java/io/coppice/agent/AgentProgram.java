@@ -11,7 +11,7 @@ import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.SchemaStore;
 import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.TrustedKeysFile;

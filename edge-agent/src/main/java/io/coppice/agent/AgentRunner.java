@@ -1,8 +1,9 @@
 package io.coppice.agent;
 
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.RunContext;
 import io.coppice.service.RestartingWorker;
 import java.util.Optional;
@@ -13,7 +14,7 @@ import java.util.Optional;
  */
 public final class AgentRunner extends RestartingWorker<EdgeAgent> {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final AgentMetrics metrics;
 
   /**
@@ -22,7 +23,7 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
    */
   public AgentRunner(
       EventLog log,
-      RunDefinition run,
+      TrainingPlan run,
       AgentIdentity identity,
       Workload workload,
       SharedDevice device,
@@ -38,7 +39,7 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
     metrics.show(this::phase);
   }
 
-  RunDefinition run() {
+  TrainingPlan run() {
     return run;
   }
 

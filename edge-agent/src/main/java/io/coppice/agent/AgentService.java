@@ -1,9 +1,13 @@
 package io.coppice.agent;
 
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
+import io.coppice.consent.DefinitionRefusal;
+import io.coppice.schemas.RunContext;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.service.Health;
 import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
@@ -75,6 +79,17 @@ public final class AgentService extends RunService {
 
   @Override
   protected List<RestartingWorker<?>> workers(RunDefinition run) {
+return Plans.of(run).map(this::workersOf).orElseGet(() -> refuse(run));
+}
+
+private List<RestartingWorker<?>> refuse(RunDefinition run) {
+String id = identity.agentId();
+boolean isNamed = run.definition().getTrustedKeys() == null || run.trustedKey(id).isPresent();
+if (!isNamed || !(wanted.isEmpty() || wanted.contains(run.id()))) { return List.of(); }
+return List.of(new RestartingWorker<>(id, () -> RunContext.ofAgent(id), () -> new DefinitionRefusal(log, run, EdgeAgent.transactionalId(log, identity, run), id, identity.key().pair().getPrivate()), failures));
+}
+
+private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
     if (!wanted.isEmpty()) {
       boolean isPart =
           wanted.stream()
@@ -82,7 +97,7 @@ public final class AgentService extends RunService {
                   id ->
                       run.precedes(id)
                           && !wasFinished(run)
-                          && isOnlyAttempt(run, id, log.runs(), this::endedEmpty));
+                          && isOnlyAttempt(run, id, Plans.all(log), this::endedEmpty));
       return wanted.contains(run.id()) || isPart ? List.of(runner(run)) : List.of();
     }
     if (run.definition().getTrustedKeys() != null && run.trustedKey(identity.agentId()).isEmpty()) {
@@ -100,10 +115,10 @@ public final class AgentService extends RunService {
 
   /** Naming a training run allows one run of statistics, and only before it is defined. */
   static boolean isOnlyAttempt(
-      RunDefinition statistics,
+      TrainingPlan statistics,
       String training,
-      List<RunDefinition> all,
-      Predicate<RunDefinition> endedEmpty) {
+      List<TrainingPlan> all,
+      Predicate<TrainingPlan> endedEmpty) {
     return all.stream().noneMatch(run -> run.id().equals(training))
         && all.stream()
             .filter(run -> run.precedes(training) && !run.id().equals(statistics.id()))
@@ -111,14 +126,14 @@ public final class AgentService extends RunService {
   }
 
   /** Updates can be summed even if their round never closes. */
-  private boolean endedEmpty(RunDefinition run) {
+  private boolean endedEmpty(TrainingPlan run) {
     RunState state = log.state(run);
     return state.isOver()
         && state.closedRounds() == 0
         && log.submissions(run, run.since()).isEmpty();
   }
 
-  private AgentRunner runner(RunDefinition run) {
+  private AgentRunner runner(TrainingPlan run) {
     AgentMetrics metrics = new AgentMetrics(registry, identity.agentId(), run.id());
     AgentRunner runner = new AgentRunner(log, run, identity, workload, device, link, metrics);
     runners.put(run.id(), runner);

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.RunFacts;
@@ -8,10 +9,10 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
@@ -38,7 +39,7 @@ final class BuiltInWorkload implements Workload {
   }
 
   @Override
-  public void checkNetwork(RunDefinition run) {
+  public void checkNetwork(TrainingPlan run) {
     try {
       if (run.algorithm().trainsNetwork()) {
         run.architecture();
@@ -49,7 +50,7 @@ final class BuiltInWorkload implements Workload {
   }
 
   @Override
-  public Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
+  public Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
       throws InterruptedException {
     if (!run.isPrivate() || run.hasDifferentialPrivacy() || run.continuesFrom().isEmpty()) {
       return new Fitted(run, agent.agentId(), fittingData(log, run, agent), device);
@@ -62,7 +63,7 @@ final class BuiltInWorkload implements Workload {
     }
   }
 
-  private AgentData fittingData(EventLog log, RunDefinition run, AgentIdentity agent)
+  private AgentData fittingData(EventLog log, TrainingPlan run, AgentIdentity agent)
       throws InterruptedException {
     try {
       agent
@@ -95,7 +96,7 @@ final class BuiltInWorkload implements Workload {
   }
 
   private static final class Fitted implements Prepared {
-    private final RunDefinition run;
+    private final TrainingPlan run;
     private final String agentId;
     private final AgentData data;
     private final Device device;
@@ -103,7 +104,7 @@ final class BuiltInWorkload implements Workload {
     /** Null until the agent evaluates. */
     private Evaluator evaluator;
 
-    Fitted(RunDefinition run, String agentId, AgentData data, Device device) {
+    Fitted(TrainingPlan run, String agentId, AgentData data, Device device) {
       this.run = run;
       this.agentId = agentId;
       this.data = data;

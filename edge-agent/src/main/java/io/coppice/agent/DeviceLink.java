@@ -1,10 +1,11 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;
@@ -67,7 +68,7 @@ public record DeviceLink(double bytesPerSecond, boolean isLimited) {
    * Why the link is too slow for a run, in one sentence; empty if it is not. Brokers would abort an
    * agent's largest update before it has been sent.
    */
-  public Optional<String> tooSlowFor(RunDefinition run) {
+  public Optional<String> tooSlowFor(TrainingPlan run) {
     double upload = seconds(UploadTime.largestUpdate(run));
     return unless(
         upload <= UploadTime.of(run, this).toSeconds(),

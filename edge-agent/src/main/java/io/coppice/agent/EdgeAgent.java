@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
 import io.coppice.consent.ConsentDecision;
@@ -8,28 +9,28 @@ import io.coppice.learning.training.CostProfiler;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
-import io.coppice.run.Fault;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.ledger.AgentDuty;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.SharedLedger;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.log.UpdateRecords;
+import io.coppice.protocol.ledger.AgentDuty;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.SharedLedger;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.StartModel;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.StartModel;
 import io.coppice.run.view.Absence;
-import io.coppice.run.view.EventText;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Basis;
@@ -97,7 +98,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
   /** For the follower, which counts its own bytes. */
   private final EventLog followed;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final AgentIdentity identity;
   private final Workload workload;
   private final SharedDevice device;
@@ -164,7 +165,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
    */
   public EdgeAgent(
       EventLog log,
-      RunDefinition run,
+      TrainingPlan run,
       AgentIdentity identity,
       Workload workload,
       SharedDevice device,
@@ -260,7 +261,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     cost = profile == null ? run.cost() : run.cost("measured by " + identity.agentId(), profile);
     try (TransactionalWriter openWriter =
             new TransactionalWriter(
-                log.cluster(), transactionalId(), run.id(), UploadTime.of(run, link));
+                log.cluster(), transactionalId(log, identity, run), run.id(), UploadTime.of(run, link));
         SharedFollower openFollower = device.follow(followed, run, new Watcher());
         ClientWork openWork = data.work()) {
       writer = openWriter;
@@ -329,7 +330,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
               .formatted(run.id());
     }
     try (TransactionalWriter explaining =
-        new TransactionalWriter(log.cluster(), transactionalId(), run.id())) {
+        new TransactionalWriter(log.cluster(), transactionalId(log, identity, run), run.id())) {
       writer = explaining;
       writer.begin();
       tell(Optional.of(reason));
@@ -342,7 +343,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
   }
 
   /** The agent's name comes first, so ACLs can grant it by prefix. No name contains a dot. */
-  private String transactionalId() {
+  static String transactionalId(EventLog log, AgentIdentity identity, RunDefinition run) {
     String id = log.cluster().topicPrefix() + "agent." + identity.agentId() + "." + run.id();
     // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
     return run.hasShortLedger() ? id + "." + PublicKeys.fingerprint(identity.publicKey()) : id;

@@ -1,8 +1,9 @@
 package io.coppice.agent;
 
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.AbsenceReason;
 import java.util.HashMap;
 import java.util.List;
@@ -64,7 +65,7 @@ public final class RunMemory {
    * Estimates the heap that an agent needs for a run at its peak, in MiB, while the network is
    * dense. The samples are not included. docs/operations.md has the rule.
    */
-  public static long megabytes(RunDefinition run) {
+  public static long megabytes(TrainingPlan run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
     // Sums take one sample at a time, but there may be more of them than parameters.
     long batch =
@@ -88,7 +89,7 @@ public final class RunMemory {
    * @return a sentence on what it needs
    * @throws RefusedException if it does not fit beside the other open runs
    */
-  synchronized String reserve(RunDefinition run) {
+  synchronized String reserve(TrainingPlan run) {
     if (open.isEmpty()) {
       room = freeHeap.getAsLong() / MB;
     }
@@ -110,12 +111,12 @@ public final class RunMemory {
     return sentence + ".";
   }
 
-  synchronized void release(RunDefinition run) {
+  synchronized void release(TrainingPlan run) {
     open.remove(run.id());
   }
 
   /** Whether a refused run fits by now, because others have ended. True only once. */
-  synchronized boolean hasRoomNow(RunDefinition run) {
+  synchronized boolean hasRoomNow(TrainingPlan run) {
     Long need = refused.get(run.id());
     return need != null && need + taken() <= room && refused.remove(run.id(), need);
   }

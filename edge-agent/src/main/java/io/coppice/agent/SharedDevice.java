@@ -1,13 +1,14 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.engine.WarmUp;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.Device;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import java.time.Duration;
@@ -42,7 +43,7 @@ public final class SharedDevice implements Device {
   private static final int PATIENCE_SECONDS = 5;
 
   private record Shape(Architecture architecture, Loss loss, int batchSize) {
-    Shape(RunDefinition run) {
+    Shape(TrainingPlan run) {
       this(run.architecture(), run.loss(), run.definition().getTraining().getBatchSize());
     }
   }
@@ -106,7 +107,7 @@ public final class SharedDevice implements Device {
   }
 
   /** Follows a run from the newest checkpoint. */
-  SharedFollower follow(EventLog log, RunDefinition run, RunFollower.Listener listener) {
+  SharedFollower follow(EventLog log, TrainingPlan run, RunFollower.Listener listener) {
     return followers.follow(log, run, listener);
   }
 
@@ -132,7 +133,7 @@ public final class SharedDevice implements Device {
   }
 
   @Override
-  public <V> V train(RunDefinition run, Function<LocalTrainer, V> work)
+  public <V> V train(TrainingPlan run, Function<LocalTrainer, V> work)
       throws InterruptedException {
     Shape shape = new Shape(run);
     return compute(
@@ -155,7 +156,7 @@ public final class SharedDevice implements Device {
   }
 
   /** Frees the idle trainers of a network. In a series of runs, each has another one. */
-  void free(RunDefinition run) {
+  void free(TrainingPlan run) {
     if (run.hasLayers()) {
       idle.remove(new Shape(run));
     }
@@ -167,7 +168,7 @@ public final class SharedDevice implements Device {
    * @param cancelled asked while it is measured
    * @throws InterruptedException if the thread was interrupted, or it was cancelled
    */
-  CostProfiler.Profile profile(RunDefinition run, BooleanSupplier cancelled)
+  CostProfiler.Profile profile(TrainingPlan run, BooleanSupplier cancelled)
       throws InterruptedException {
     Shape shape = new Shape(run);
     int steps = run.definition().getTraining().getLocalSteps();

@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.RoundOpened;
 import java.util.function.LongSupplier;
 

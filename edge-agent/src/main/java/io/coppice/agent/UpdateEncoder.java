@@ -1,12 +1,13 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.UpdateShape;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.UpdateShape;
 import io.coppice.run.Values;
-import io.coppice.run.log.UpdateRecords;
-import io.coppice.run.privacy.Blinder;
+import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.protocol.privacy.Blinder;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ShardKind;
@@ -19,7 +20,7 @@ import java.security.PrivateKey;
  *
  * @param basis what they were computed from
  */
-record UpdateEncoder(RunDefinition run, String agentId, Basis basis, PrivateKey key) {
+record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey key) {
 
   /** The records in an open run. */
   UpdateRecords open(ClientUpdate update) {

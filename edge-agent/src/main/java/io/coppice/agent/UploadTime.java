@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import java.time.Duration;
 
 /**
@@ -27,7 +28,7 @@ final class UploadTime {
   private UploadTime() {}
 
   /** For a run's agents, 5 s to 15 min. */
-  static Duration of(RunDefinition run, DeviceLink link) {
+  static Duration of(TrainingPlan run, DeviceLink link) {
     long bytes = largestUpdate(run);
     long upload = Math.max(bytes / THIN_LINK_BYTES_PER_SECOND, (long) link.seconds(bytes));
     return bound(
@@ -35,7 +36,7 @@ final class UploadTime {
   }
 
   /** Bytes of a dense delta and dense importance. */
-  static long largestUpdate(RunDefinition run) {
+  static long largestUpdate(TrainingPlan run) {
     return 2L * run.layout().size() * Float.BYTES;
   }
 

@@ -1,11 +1,12 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.consent.PartnerData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.function.Consumer;
@@ -24,14 +25,14 @@ public interface Workload {
    *
    * @throws RefusedException if it cannot compute such a run
    */
-  void checkNetwork(RunDefinition run);
+  void checkNetwork(TrainingPlan run);
 
   /**
    * Prepares the samples, after the owner has agreed to the run's partners and definition.
    *
    * @throws RefusedException if they do not fit, or must not be used
    */
-  Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
+  Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
       throws InterruptedException;
 
   /** The samples of one run, and what computes on them. Used by one thread. */

@@ -1,15 +1,16 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Signatures;
@@ -23,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class LocalWorkTest {
 
   private final KeyPair key = Signatures.newKeyPair();
-  private RunDefinition run;
+  private TrainingPlan run;
   private ClientWork work;
   private final List<String> complaints = new ArrayList<>();
 
@@ -31,7 +32,7 @@ class LocalWorkTest {
     Overrides draft =
         new Overrides().set(privacy).set("model.network=logistic").set("model.input=[4, 1, 1]");
     run =
-        RunDefinition.of(
+        TrainingPlan.of(
             (draft.isPrivate() ? LocalPartners.join(draft, _ -> key) : draft).complete().build(),
             0);
     AgentData data = AgentData.of(CostProfiler.randomSamples(run.architecture(), 60));

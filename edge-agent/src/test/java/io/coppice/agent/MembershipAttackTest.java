@@ -1,22 +1,23 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
-import io.coppice.engine.aggregation.IntegerSum;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.Unblinder;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ShardKind;
@@ -46,8 +47,8 @@ class MembershipAttackTest {
   private static final double LUCK = 5 * Math.sqrt(0.8 * 0.2 / RUNS);
 
   private final KeyPair identity = Signatures.newKeyPair();
-  private final RunDefinition run =
-      RunDefinition.of(
+  private final TrainingPlan run =
+      TrainingPlan.of(
           LocalPartners.join(
                   new Overrides()
                       .set("privacy.epsilon=8")

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.DataSpec;
@@ -8,7 +9,7 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.testing.Definitions;
 import java.util.List;
 import java.util.Optional;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 class NamedRunsTest {
 
-  private static RunDefinition statistics(String id) {
+  private static TrainingPlan statistics(String id) {
     DataSpec spec =
         new DataSpec(
             Optional.of("label"),
@@ -31,7 +32,7 @@ class NamedRunsTest {
             null,
             null,
             null);
-    return RunDefinition.of(
+    return TrainingPlan.of(
         RunPlanner.statistics(
                 new Overrides(), Facts.of(Purpose.EXPERIMENT), new StatisticsQuery(spec))
             .named(id),
@@ -40,13 +41,13 @@ class NamedRunsTest {
 
   @Test
   void withoutADemandARunAllowsStatisticsOnceBeforeIt() {
-    RunDefinition first = statistics("r-statistics");
-    RunDefinition second = statistics("r-statistics-2");
-    List<RunDefinition> both = List.of(first, second, statistics("other-statistics"));
+    TrainingPlan first = statistics("r-statistics");
+    TrainingPlan second = statistics("r-statistics-2");
+    List<TrainingPlan> both = List.of(first, second, statistics("other-statistics"));
     assertThat(AgentService.isOnlyAttempt(first, "r", List.of(first), _ -> false)).isTrue();
     assertThat(AgentService.isOnlyAttempt(second, "r", both, first::equals)).isTrue();
     assertThat(AgentService.isOnlyAttempt(second, "r", both, _ -> false)).isFalse();
-    List<RunDefinition> late = List.of(RunDefinition.of(Definitions.run("r").build(), 0), first);
+    List<TrainingPlan> late = List.of(TrainingPlan.of(Definitions.run("r").build(), 0), first);
     assertThat(AgentService.isOnlyAttempt(first, "r", late, _ -> true)).isFalse();
   }
 }

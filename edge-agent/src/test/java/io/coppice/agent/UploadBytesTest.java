@@ -1,13 +1,14 @@
 package io.coppice.agent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.RandomMask;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Values;
-import io.coppice.run.log.UpdateRecords;
+import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
@@ -93,7 +94,7 @@ class UploadBytesTest {
       TensorEncoding importance,
       boolean reconfiguration) {
     TrustedRecords.register();
-    RunDefinition run = RunDefinition.of(run(network, classes, delta, importance), 0);
+    TrainingPlan run = TrainingPlan.of(run(network, classes, delta, importance), 0);
     Mask mask = RandomMask.of(run.layout(), DENSITY, 1);
     ClientUpdate update =
         new ClientUpdate(

@@ -1,8 +1,8 @@
 package io.coppice.aggregator.observe;
 
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunProgress;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunProgress;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.TrainingRun;
 import java.time.Duration;

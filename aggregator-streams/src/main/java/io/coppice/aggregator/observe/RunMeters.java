@@ -1,9 +1,9 @@
 package io.coppice.aggregator.observe;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunProgress;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunProgress;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;

@@ -1,6 +1,6 @@
 package io.coppice.aggregator.records;
 
-import io.coppice.run.Fault;
+import io.coppice.protocol.Fault;
 import io.coppice.schemas.RejectReason;
 import java.util.Optional;
 

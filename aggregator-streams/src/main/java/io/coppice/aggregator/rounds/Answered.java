@@ -1,8 +1,8 @@
 package io.coppice.aggregator.rounds;
 
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.ledger.RunState;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.ledger.RunState;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.ContentDigest;

@@ -1,9 +1,9 @@
 package io.coppice.aggregator.rounds;
 
-import io.coppice.run.Fault;
-import io.coppice.run.ledger.PartitionShards;
-import io.coppice.run.ledger.RunProgress;
-import io.coppice.run.ledger.RunState;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.ledger.PartitionShards;
+import io.coppice.protocol.ledger.RunProgress;
+import io.coppice.protocol.ledger.RunState;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.ContentDigest;

@@ -1,5 +1,6 @@
 package io.coppice.aggregator.rounds;
 
+import io.coppice.protocol.definition.DefinitionRules;
 import static io.coppice.aggregator.records.InputRecords.MAX_KEY_BYTES;
 import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -12,13 +13,12 @@ import io.coppice.aggregator.task.Ledgers;
 import io.coppice.aggregator.task.RawRecord;
 import io.coppice.aggregator.task.TaskProcessor;
 import io.coppice.aggregator.task.TaskSetup;
-import io.coppice.run.Fault;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunProgress;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunProgress;
+import io.coppice.protocol.ledger.RunState;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.LedgerEntry;
@@ -320,7 +320,7 @@ public final class RoundCoordinator extends TaskProcessor {
 
   private RunCoordinator coordinator(TrainingRun run) {
     return new RunCoordinator(
-        RunDefinition.of(run, runStore.since(run.getRunId())),
+        RunDefinition.stated(run, runStore.since(run.getRunId())),
         runStore,
         this::write,
         setup.sizing());
@@ -347,7 +347,7 @@ public final class RoundCoordinator extends TaskProcessor {
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
     Optional<String> fault =
-        DefinitionValidator.fault(run).or(() -> DefinitionValidator.refusal(run));
+        DefinitionRules.fault(run);
     if (fault.isPresent()) {
       throw unusable(RejectReason.MALFORMED, "%s", fault.get());
     }

@@ -2,7 +2,7 @@ package io.coppice.aggregator.rounds;
 
 import static io.coppice.aggregator.records.UnusableRecordException.throwIf;
 import static io.coppice.aggregator.records.UnusableRecordException.unusable;
-import static io.coppice.run.Fault.fault;
+import static io.coppice.protocol.Fault.fault;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
@@ -10,22 +10,22 @@ import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
 import io.coppice.common.Buffers;
-import io.coppice.run.Fault;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Admission;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.ledger.Outliers;
-import io.coppice.run.ledger.Participant;
-import io.coppice.run.ledger.PartitionShards;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.PrunerChoice;
-import io.coppice.run.ledger.RunProgress;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.ShortLedger;
-import io.coppice.run.ledger.Status;
-import io.coppice.run.view.EventText;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Admission;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.ledger.Outliers;
+import io.coppice.protocol.ledger.Participant;
+import io.coppice.protocol.ledger.PartitionShards;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.PrunerChoice;
+import io.coppice.protocol.ledger.RunProgress;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.ShortLedger;
+import io.coppice.protocol.ledger.Status;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentJoined;
@@ -330,7 +330,7 @@ final class RunCoordinator {
     }
     Map<String, Double> norms =
         contributors().stream().collect(Collectors.toMap(Contributor::getAgentId, this::norm));
-    Outliers.of(norms, run.limits(state.round()))
+    Outliers.of(norms, run.harmlessNorm(state.round()))
         .forEach((agentId, detail) -> reject(agentId, RejectReason.TOO_LARGE, detail, at));
     return state.progress().getAdmitted() >= state.quorum();
   }

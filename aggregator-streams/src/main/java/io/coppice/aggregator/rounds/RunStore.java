@@ -2,11 +2,11 @@ package io.coppice.aggregator.rounds;
 
 import io.coppice.aggregator.records.StateCodec;
 import io.coppice.aggregator.task.TaskStore;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.ledger.Participant;
-import io.coppice.run.ledger.RunProgress;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.Status;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.ledger.Participant;
+import io.coppice.protocol.ledger.RunProgress;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.Status;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;

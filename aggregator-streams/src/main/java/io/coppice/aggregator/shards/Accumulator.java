@@ -1,8 +1,8 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.engine.model.Shards;
-import io.coppice.run.ledger.ShardSum;
-import io.coppice.run.ledger.ShardValues;
+import io.coppice.common.model.Shards;
+import io.coppice.protocol.ledger.ShardSum;
+import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;

@@ -1,7 +1,7 @@
 package io.coppice.aggregator.shards;
 
 import io.coppice.aggregator.state.Reference;
-import io.coppice.run.ledger.PartitionShards;
+import io.coppice.protocol.ledger.PartitionShards;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.SignatureCopy;

@@ -1,6 +1,6 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.run.ledger.ShardValues;
+import io.coppice.protocol.ledger.ShardValues;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;

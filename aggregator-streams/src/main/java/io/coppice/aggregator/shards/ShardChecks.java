@@ -1,14 +1,14 @@
 package io.coppice.aggregator.shards;
 
-import static io.coppice.run.Fault.fault;
+import static io.coppice.protocol.Fault.fault;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.Fault;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.ShardValues;
-import io.coppice.run.ledger.ShortLedger;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.ShardValues;
+import io.coppice.protocol.ledger.ShortLedger;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DroppedSum;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.RunState;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.RunState;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
@@ -148,7 +148,7 @@ public final class Ledgers {
     if (definition == null) {
       throw new IllegalArgumentException("The log lacks the start of the run.");
     }
-    return new RunState(RunDefinition.of(definition.run, definition.timestamp));
+    return new RunState(RunDefinition.stated(definition.run, definition.timestamp));
   }
 
   private static String key(RawRecord record) {

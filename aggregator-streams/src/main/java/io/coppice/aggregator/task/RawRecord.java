@@ -2,7 +2,7 @@ package io.coppice.aggregator.task;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Topic;
 import java.util.Optional;
 import java.util.OptionalLong;

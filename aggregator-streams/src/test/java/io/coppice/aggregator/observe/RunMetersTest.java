@@ -5,8 +5,8 @@ import static io.coppice.aggregator.AggregatorDriver.RUN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunProgress;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunProgress;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;

@@ -1,5 +1,6 @@
 package io.coppice.aggregator.rounds;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.aggregator.AggregatorDriver.RUN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,14 +9,14 @@ import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MockTask;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.task.TaskStore;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.OutOfOrderException;
-import io.coppice.run.ledger.Participant;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.Status;
-import io.coppice.run.log.UpdateRecords;
-import io.coppice.run.privacy.RunKeys;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.OutOfOrderException;
+import io.coppice.protocol.ledger.Participant;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.Status;
+import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
@@ -163,7 +164,7 @@ class PatienceTest {
 
     final Set<String> away = new HashSet<>();
     final List<LedgerEntry> ledger = new ArrayList<>();
-    final RunDefinition run;
+    final TrainingPlan run;
     long now;
 
     private final Partners partners;
@@ -183,7 +184,7 @@ class PatienceTest {
       TrainingRun definition = Partners.withNoise(partners.makePrivate(builder, agents).build(), 8);
       definition.getPrivacy().setQuorum(Math.ceilDiv(2 * size, 3));
       definition.getPrivacy().setPatienceMillis(5 * MINUTE);
-      run = RunDefinition.of(definition, 0);
+      run = TrainingPlan.of(definition, 0);
     }
 
     Coalition waitingForAll() {

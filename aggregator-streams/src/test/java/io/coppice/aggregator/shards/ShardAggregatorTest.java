@@ -11,7 +11,7 @@ import io.coppice.aggregator.TestUpdate;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.task.RawRecord;
 import io.coppice.aggregator.task.TaskSetup;
-import io.coppice.run.LogTensors;
+import io.coppice.protocol.LogTensors;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.AggregateShard;

@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.task.RawRecord;
-import io.coppice.run.log.UpdateRecords;
+import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LogKeys;

@@ -1,19 +1,20 @@
 package io.coppice.aggregator.simulation;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.task.RawRecord;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.RunRecords;
-import io.coppice.run.log.UpdateRecords;
-import io.coppice.run.view.EventText;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.RunRecords;
+import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.InMemoryRegistry;
@@ -80,7 +81,7 @@ final class SimulatedLog implements EvidenceSource {
     write(topic, runPartition(key.split("/", 2)[0]), key.getBytes(UTF_8), encode(topic, value));
   }
 
-  void write(RunDefinition run, UpdateShard shard) {
+  void write(TrainingPlan run, UpdateShard shard) {
     write(
         Topic.UPDATES,
         run.partitionOf(shard.getShard(), sizing.shardPartitions()),
@@ -137,7 +138,7 @@ final class SimulatedLog implements EvidenceSource {
   }
 
   @Override
-  public List<RunDefinition> runs() {
+  public List<TrainingPlan> runs() {
     Set<String> ids = new HashSet<>();
     return all(Topic.RUNS).stream()
         .flatMap(
@@ -154,7 +155,7 @@ final class SimulatedLog implements EvidenceSource {
   }
 
   @Override
-  public RecordCursor read(RunDefinition run, Topic topic, int partition) {
+  public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
     synchronized (records) { // the audit has a thread of its own
       return readFrom(
           run, topic, partition, records.offsetAt(topic, partition, run.searchedSince()));
@@ -162,7 +163,7 @@ final class SimulatedLog implements EvidenceSource {
   }
 
   @Override
-  public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
+  public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
     synchronized (records) {
       Iterator<LogRecord> found =
           List.copyOf(records.from(topic, partition, offset)).stream()

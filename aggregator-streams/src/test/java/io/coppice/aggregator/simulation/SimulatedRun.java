@@ -1,30 +1,31 @@
 package io.coppice.aggregator.simulation;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
-import io.coppice.engine.aggregation.IntegerSum;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.ledger.AgentDuty;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Place;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.UpdateRecords;
+import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.ledger.AgentDuty;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.StartModel;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.StartModel;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Basis;
@@ -92,7 +93,7 @@ final class SimulatedRun {
   private static final int ENCAPSULATION_BYTES = 1120;
   private static final Map<String, KeyPair> KEYS = new ConcurrentHashMap<>();
 
-  final RunDefinition run;
+  final TrainingPlan run;
   final RunState state;
 
   private final SimulatedLog log;
@@ -121,7 +122,7 @@ final class SimulatedRun {
   SimulatedRun(SimulatedLog log, TrainingRun definition, Random random) {
     this.log = log;
     this.random = random;
-    this.run = RunDefinition.of(definition, log.now);
+    this.run = TrainingPlan.of(definition, log.now);
     this.state = new RunState(run);
     this.shown = RunState.ofRounds(run);
     HONEST.forEach(id -> duties.put(id, new AgentDuty(run, id)));

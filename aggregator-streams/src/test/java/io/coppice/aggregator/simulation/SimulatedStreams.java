@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MockTask;
 import io.coppice.aggregator.task.RawRecord;
-import io.coppice.run.log.Place;
+import io.coppice.protocol.log.Place;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.nio.file.Path;

@@ -11,7 +11,7 @@ import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.models.ModelStore;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThatCode;
 
 import io.coppice.console.common.Subcommand;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.testing.FreePorts;

@@ -3,7 +3,7 @@ package io.coppice.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.relay.Coalition;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.relay.Invitation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

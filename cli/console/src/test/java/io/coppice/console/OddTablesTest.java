@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,7 +17,7 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
@@ -272,7 +273,7 @@ class OddTablesTest {
   void aPrivateRunRefusesAnotherUnitAndNamesItsColumn() throws IOException {
     patients(_ -> 1);
     Overrides draft = new Overrides().set("privacy=true");
-    RunDefinition run = RunDefinition.of(define(demo("iid", draft), draft), 0);
+    TrainingPlan run = TrainingPlan.of(define(demo("iid", draft), draft), 0);
     Supplier<Optional<String>> fault =
         () ->
             DisclosureLimits.scalingFault(

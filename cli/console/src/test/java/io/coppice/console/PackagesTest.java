@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.run.TrainingPlan;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static java.util.stream.Collectors.groupingBy;
@@ -11,7 +12,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.coppice.run.Algorithm;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -98,7 +99,7 @@ class PackagesTest {
 
   @Test
   void packagesFormNoCycle() {
-    assertThat(PRODUCT.contain(RunDefinition.class)).as("other modules are read").isTrue();
+    assertThat(PRODUCT.contain(TrainingPlan.class)).as("other modules are read").isTrue();
     slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(PRODUCT);
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.console;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.withinPercentage;
@@ -8,10 +10,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RecordSource;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RecordSource;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
@@ -73,7 +75,7 @@ class PrunedRunTest {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
         PageServer page = PageServer.local(EventLog.of(cluster.config()))) {
       EventLog log = EventLog.of(cluster.config());
-      RunDefinition run = log.runs().getLast();
+      TrainingPlan run = Plans.all(log).getLast();
       assertThat(savings.at("/rows/0/pruned").asLong())
           .isCloseTo(uploadedBytes(log, run), withinPercentage(8));
       try (InputStream shown =
@@ -139,7 +141,7 @@ class PrunedRunTest {
   }
 
   /** The bytes that agents and keepers have uploaded in a run. */
-  private static long uploadedBytes(EventLog log, RunDefinition run) {
+  private static long uploadedBytes(EventLog log, TrainingPlan run) {
     List<LogReader.Entry> entries = new ArrayList<>();
     try (LogReader reader = new LogReader(log.cluster())) {
       reader.followSince(List.of(Topic.UPDATES, Topic.SUBMISSIONS), RecordSource.START);

@@ -17,7 +17,7 @@ import io.coppice.data.Target;
 import io.coppice.data.image.Box;
 import io.coppice.data.image.Frame;
 import io.coppice.data.image.ImageInput;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;

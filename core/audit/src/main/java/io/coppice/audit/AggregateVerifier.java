@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Outliers;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Outliers;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -50,7 +51,7 @@ final class AggregateVerifier implements AutoCloseable {
   /**
    * @param threads number of threads, at least 1
    */
-  AggregateVerifier(EvidenceSource source, RunDefinition run, int threads) {
+  AggregateVerifier(EvidenceSource source, TrainingPlan run, int threads) {
     for (int p = 0; p < source.partitions(Topic.UPDATES); p++) {
       partitions.add(new PartitionVerifier(source, run, p));
     }

@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.log.LogRecord;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.CheckpointShard;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -13,7 +14,7 @@ import java.util.OptionalLong;
 /** Compares checkpoints with the model that the aggregates fold to. */
 final class CheckpointVerifier implements AutoCloseable {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final List<PeekingCursor> partitions;
 
   /** Checkpoints whose positions in the aggregates are not checked yet. */
@@ -24,7 +25,7 @@ final class CheckpointVerifier implements AutoCloseable {
   /**
    * @param partitions of the checkpoints; empty to verify none
    */
-  CheckpointVerifier(RunDefinition run, List<PeekingCursor> partitions) {
+  CheckpointVerifier(TrainingPlan run, List<PeekingCursor> partitions) {
     this.run = run;
     this.partitions = partitions;
   }
@@ -61,7 +62,7 @@ final class CheckpointVerifier implements AutoCloseable {
    * @param partitions number of partitions of the topics by shard
    * @throws Violation if it is not one of the run's model
    */
-  static void check(LogRecord record, CheckpointShard shard, RunDefinition run, int partitions) {
+  static void check(LogRecord record, CheckpointShard shard, TrainingPlan run, int partitions) {
     if (!shard.getRunId().equals(run.id())
         || run.partitionOf(shard.getShard(), partitions) != record.partition()) {
       throw Violation.at(

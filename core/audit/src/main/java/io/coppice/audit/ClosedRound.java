@@ -1,7 +1,7 @@
 package io.coppice.audit;
 
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.UpdateRejected;
 import java.nio.ByteBuffer;

@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
@@ -20,10 +21,10 @@ import io.coppice.schemas.Topic;
 final class CommandVerifier {
 
   private final EvidenceSource source;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private long last = -1;
 
-  CommandVerifier(EvidenceSource source, RunDefinition run) {
+  CommandVerifier(EvidenceSource source, TrainingPlan run) {
     this.source = source;
     this.run = run;
   }

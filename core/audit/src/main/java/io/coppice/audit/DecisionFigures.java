@@ -1,6 +1,6 @@
 package io.coppice.audit;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskPublished;

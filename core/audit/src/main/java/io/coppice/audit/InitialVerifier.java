@@ -1,10 +1,11 @@
 package io.coppice.audit;
 
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
@@ -22,7 +23,7 @@ final class InitialVerifier {
    *
    * @throws Violation if the definition names weights that are missing or changed
    */
-  static float[] read(EvidenceSource source, RunDefinition run) {
+  static float[] read(EvidenceSource source, TrainingPlan run) {
     if (run.definition().getModel() == null) {
       return run.initialParameters();
     }

@@ -1,16 +1,17 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.ClosedRound.Rejection;
 import io.coppice.common.Failures;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.OutOfOrderException;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.ShortLedger;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.OutOfOrderException;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.ShortLedger;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
@@ -42,7 +43,7 @@ final class LedgerVerifier implements AutoCloseable {
 
   static final Duration PAUSE = Duration.ofMillis(500);
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final EvidenceSource source;
   private final int partition;
   private final PeekingCursor entries;
@@ -57,7 +58,7 @@ final class LedgerVerifier implements AutoCloseable {
   private RunFinished finished;
   private RunStopped earlyEnd;
 
-  LedgerVerifier(EvidenceSource source, RunDefinition run) {
+  LedgerVerifier(EvidenceSource source, TrainingPlan run) {
     this.run = run;
     this.source = source;
     this.state = new RunState(run);

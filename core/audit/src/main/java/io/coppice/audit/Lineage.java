@@ -1,15 +1,17 @@
 package io.coppice.audit;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.ledger.Admission;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.ledger.Admission;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.schemas.Digests;
@@ -56,7 +58,7 @@ public final class Lineage {
    *
    * @param earlier the definition that the caller has checked; a relay could swap it later
    */
-  public static Optional<String> fault(EventLog log, RunDefinition run, RunDefinition earlier)
+  public static Optional<String> fault(EventLog log, TrainingPlan run, TrainingPlan earlier)
       throws InterruptedException {
     Optional<String> untrusted = untrusted(run, earlier);
     if (untrusted.isPresent()) {
@@ -71,7 +73,7 @@ public final class Lineage {
 
   /** Like {@link #fault}, but it reads no updates. So somebody else must check the weights. */
   public static Optional<String> faultOfLedger(
-      EventLog log, RunDefinition run, RunDefinition earlier) {
+      EventLog log, TrainingPlan run, TrainingPlan earlier) {
     EarlierRound from = run.continuesFrom().orElseThrow();
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       checkRound(evidence, earlier, from);
@@ -87,7 +89,7 @@ public final class Lineage {
    * weights. These signatures stay in the log when runs are archived.
    */
   public static boolean isConfirmedByKeepers(
-      EventLog log, RunDefinition run, RunDefinition earlier) {
+      EventLog log, TrainingPlan run, TrainingPlan earlier) {
     if (run.hasDifferentialPrivacy() || faultOfLedger(log, run, earlier).isPresent()) {
       return false;
     }
@@ -113,11 +115,11 @@ public final class Lineage {
    * @return where the check has ended, in one sentence; empty at a seed or the pretrained MobileNet
    * @throws Violation if a link is wrong
    */
-  public static Optional<String> uncheckedOrigin(EvidenceSource source, RunDefinition run)
+  public static Optional<String> uncheckedOrigin(EvidenceSource source, TrainingPlan run)
       throws InterruptedException {
-    RunDefinition oldest = run;
+    TrainingPlan oldest = run;
     for (String id : run.lineage(source.runs()).stream().skip(1).toList()) {
-      Optional<RunDefinition> earlier = source.find(Optional.of(id));
+      Optional<TrainingPlan> earlier = source.find(Optional.of(id)).flatMap(Plans::of);
       if (earlier.isEmpty()
           || check(source, oldest, earlier.get(), Updates.ALL, RunVerifier.Options.DEFAULT_THREADS)
               .isPresent()) {
@@ -132,7 +134,7 @@ public final class Lineage {
         : Optional.of("The operator chose the initial weights of " + oldest.id() + ".");
   }
 
-  private static Optional<String> untrusted(RunDefinition run, RunDefinition earlier) {
+  private static Optional<String> untrusted(TrainingPlan run, TrainingPlan earlier) {
     if (!earlier.isPrivate()) {
       return Optional.of(sentence(run, "that run is open, so anybody may have made its weights"));
     }
@@ -150,13 +152,13 @@ public final class Lineage {
    * @return what was checked, in one sentence; empty if the run has no link
    * @throws Violation if the link is wrong
    */
-  static Optional<String> verify(EvidenceSource source, RunDefinition run, int threads)
+  static Optional<String> verify(EvidenceSource source, TrainingPlan run, int threads)
       throws InterruptedException {
     EarlierRound from = run.continuesFrom().orElse(null);
     if (from == null) {
       return Optional.empty();
     }
-    Optional<RunDefinition> earlier = source.find(Optional.of(from.getRun()));
+    Optional<TrainingPlan> earlier = source.find(Optional.of(from.getRun())).flatMap(Plans::of);
     String result =
         earlier.isEmpty()
             ? "not checked: that run is not here"
@@ -175,7 +177,7 @@ public final class Lineage {
    * @throws Violation if the link is wrong
    */
   public static Optional<String> check(
-      EvidenceSource source, RunDefinition run, RunDefinition earlier, Updates updates, int threads)
+      EvidenceSource source, TrainingPlan run, TrainingPlan earlier, Updates updates, int threads)
       throws InterruptedException {
     ModelDefinition claimed = run.definition().getModel();
     EarlierRound from = claimed.getFrom();
@@ -197,12 +199,12 @@ public final class Lineage {
     }
   }
 
-  private static void checkRound(EvidenceSource source, RunDefinition earlier, EarlierRound from) {
+  private static void checkRound(EvidenceSource source, TrainingPlan earlier, EarlierRound from) {
     checkArgument(
         round(source, earlier, from.getRound()).equals(from), "its round has another digest");
   }
 
-  private static String sentence(RunDefinition run, String why) {
+  private static String sentence(TrainingPlan run, String why) {
     return "Run %s cannot continue from run %s: %s."
         .formatted(
             run.id(), run.definition().getModel().getFrom().getRun(), why.replaceFirst("\\.$", ""));
@@ -213,13 +215,13 @@ public final class Lineage {
    *
    * @throws IllegalArgumentException if the run has no such round
    */
-  public static EarlierRound round(EvidenceSource source, RunDefinition run, int round) {
+  public static EarlierRound round(EvidenceSource source, TrainingPlan run, int round) {
     return closed(source, run, round)
         .orElseThrow(() -> new IllegalArgumentException("its round " + round + " is not closed"));
   }
 
   private static Optional<EarlierRound> closed(
-      EvidenceSource source, RunDefinition run, int round) {
+      EvidenceSource source, TrainingPlan run, int round) {
     try (LedgerVerifier ledger = new LedgerVerifier(source, run)) {
       for (var next = ledger.next(); next.isPresent(); next = ledger.next()) {
         if (next.get().round() == round) {
@@ -238,7 +240,7 @@ public final class Lineage {
    */
   public static Replay replay(
       EvidenceSource source,
-      RunDefinition run,
+      TrainingPlan run,
       int round,
       Optional<String> seal,
       Updates updates,

@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.UnreadableLogException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
@@ -16,7 +17,7 @@ public final class LiveVerifier implements AutoCloseable {
   private final KafkaEvidence evidence;
   private final RunVerifier.Pass pass;
 
-  public LiveVerifier(EventLog log, RunDefinition run) {
+  public LiveVerifier(EventLog log, TrainingPlan run) {
     evidence = KafkaEvidence.live(log, run);
     pass = RunVerifier.withoutCheckpoints(evidence, run, Optional.empty(), 1);
   }

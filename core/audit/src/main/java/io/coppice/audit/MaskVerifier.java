@@ -1,11 +1,12 @@
 package io.coppice.audit;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -22,7 +23,7 @@ import java.util.Optional;
 /** Reads the masks of a run in order and repeats the decision behind each. */
 final class MaskVerifier implements AutoCloseable {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final int partition;
   private final PeekingCursor masks;
 
@@ -32,7 +33,7 @@ final class MaskVerifier implements AutoCloseable {
   private MaskPublished published;
   private Mask mask;
 
-  MaskVerifier(EvidenceSource source, RunDefinition run) {
+  MaskVerifier(EvidenceSource source, TrainingPlan run) {
     this.run = run;
     this.partition = LogKeys.runPartition(run.id(), source.partitions(Topic.MASKS));
     this.masks = new PeekingCursor(source.read(run, Topic.MASKS, partition));

@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.RoundClosed;
 import java.util.List;
@@ -22,7 +23,7 @@ final class NoiseCheck {
   private long quiet;
 
   /** Takes the aggregates of a round, none of which is void. */
-  void add(RunDefinition run, RoundClosed closed, List<AggregateShard> shards) {
+  void add(TrainingPlan run, RoundClosed closed, List<AggregateShard> shards) {
     int keepers = closed.getUnblindings().size();
     double deviation = GaussianAccountant.deviation(run, closed.getRound()) * Math.sqrt(keepers);
     // Less what rounding can change: of each keeper's noise, and of an aggregate in bfloat16.

@@ -1,15 +1,16 @@
 package io.coppice.audit;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.ledger.Outliers;
-import io.coppice.run.ledger.PartitionShards;
-import io.coppice.run.ledger.ShardSum;
-import io.coppice.run.ledger.ShardValues;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.ledger.Outliers;
+import io.coppice.protocol.ledger.PartitionShards;
+import io.coppice.protocol.ledger.ShardSum;
+import io.coppice.protocol.ledger.ShardValues;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
@@ -51,7 +52,7 @@ final class PartitionVerifier implements AutoCloseable {
       List<AggregateShard> aggregates, long updateBytes, OptionalLong firstOffset, int voided) {}
 
   private final EvidenceSource source;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final int partition;
   private final PartitionShards own;
 
@@ -77,7 +78,7 @@ final class PartitionVerifier implements AutoCloseable {
         LogRecord record,
         AggregateShard aggregate,
         List<Contribution> contributions,
-        RunDefinition run) {
+        TrainingPlan run) {
       this.record = record;
       this.aggregate = aggregate;
       this.contributions = contributions;
@@ -90,7 +91,7 @@ final class PartitionVerifier implements AutoCloseable {
   /** An update and the aggregate that contains it. */
   private record Summand(Recomputed into, Contribution contribution) {}
 
-  PartitionVerifier(EvidenceSource source, RunDefinition run, int partition) {
+  PartitionVerifier(EvidenceSource source, TrainingPlan run, int partition) {
     this.source = source;
     this.run = run;
     this.partition = partition;

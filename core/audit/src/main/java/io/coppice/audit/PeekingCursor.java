@@ -1,10 +1,11 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Failures;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.util.List;
@@ -24,13 +25,13 @@ final class PeekingCursor implements AutoCloseable {
   }
 
   /** Reads a topic that keeps all records of a run in one partition. */
-  static PeekingCursor ofRun(EvidenceSource source, RunDefinition run, Topic topic) {
+  static PeekingCursor ofRun(EvidenceSource source, TrainingPlan run, Topic topic) {
     int partition = LogKeys.runPartition(run.id(), source.partitions(topic));
     return new PeekingCursor(source.read(run, topic, partition));
   }
 
   /** Reads all partitions of a topic. */
-  static List<PeekingCursor> ofShards(EvidenceSource source, RunDefinition run, Topic topic) {
+  static List<PeekingCursor> ofShards(EvidenceSource source, TrainingPlan run, Topic topic) {
     return IntStream.range(0, source.partitions(topic))
         .mapToObj(partition -> new PeekingCursor(source.read(run, topic, partition)))
         .toList();

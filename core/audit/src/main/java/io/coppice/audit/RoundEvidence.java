@@ -1,7 +1,7 @@
 package io.coppice.audit;
 
-import io.coppice.run.UpdateShape;
-import io.coppice.run.ledger.ModelRules;
+import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;

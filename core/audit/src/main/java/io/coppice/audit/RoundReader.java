@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EvidenceSource;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.schemas.AggregateShard;
@@ -49,7 +50,7 @@ public final class RoundReader implements AutoCloseable {
   }
 
   private final EvidenceSource source;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final PeekingCursor ledger;
   private final PeekingCursor masks;
   private final List<PeekingCursor> deltas;
@@ -59,7 +60,7 @@ public final class RoundReader implements AutoCloseable {
   private int last;
   private String end;
 
-  public RoundReader(EvidenceSource source, RunDefinition run) {
+  public RoundReader(EvidenceSource source, TrainingPlan run) {
     this.source = source;
     this.run = run;
     this.last = run.firstRound() - 1;

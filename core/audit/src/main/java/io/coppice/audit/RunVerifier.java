@@ -1,18 +1,19 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.AggregateVerifier.Aggregates;
 import io.coppice.common.Diagnostic;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.UpdateShape;
-import io.coppice.run.ledger.Admission;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.ledger.Admission;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
-import io.coppice.run.privacy.StartModel;
+import io.coppice.protocol.privacy.StartModel;
 import io.coppice.run.view.Outages;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
@@ -59,7 +60,7 @@ public final class RunVerifier {
   }
 
   private final EvidenceSource source;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Options options;
   private final Consumer<RoundVerdict> listener;
   private final NoiseCheck noise = new NoiseCheck();
@@ -87,7 +88,7 @@ public final class RunVerifier {
    * @param listener called with every verified round, in order
    */
   public RunVerifier(
-      EvidenceSource source, RunDefinition run, Options options, Consumer<RoundVerdict> listener) {
+      EvidenceSource source, TrainingPlan run, Options options, Consumer<RoundVerdict> listener) {
     this.source = source;
     this.run = run;
     this.options = options;
@@ -148,7 +149,7 @@ public final class RunVerifier {
    * rounds.
    */
   static Pass withoutCheckpoints(
-      EvidenceSource source, RunDefinition run, Optional<String> seal, int threads) {
+      EvidenceSource source, TrainingPlan run, Optional<String> seal, int threads) {
     Options options = new Options(OptionalInt.empty(), seal, threads);
     return new RunVerifier(source, run, options, _ -> {}).new Pass(List.of());
   }

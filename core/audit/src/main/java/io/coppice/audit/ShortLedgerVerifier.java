@@ -1,9 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Topic;
 import java.util.Objects;
@@ -16,7 +17,7 @@ import org.apache.avro.specific.SpecificRecord;
 final class ShortLedgerVerifier implements AutoCloseable {
 
   private final EvidenceSource source;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final int partition;
 
   /** Null until it is needed. */
@@ -24,7 +25,7 @@ final class ShortLedgerVerifier implements AutoCloseable {
 
   private long lastOffset = -1;
 
-  ShortLedgerVerifier(EvidenceSource source, RunDefinition run, int partition) {
+  ShortLedgerVerifier(EvidenceSource source, TrainingPlan run, int partition) {
     this.source = source;
     this.run = run;
     this.partition = partition;

@@ -1,7 +1,7 @@
 package io.coppice.audit;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import io.coppice.run.privacy.StartModel;
+import io.coppice.protocol.privacy.StartModel;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.UpdateSubmitted;

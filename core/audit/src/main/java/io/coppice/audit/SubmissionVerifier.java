@@ -1,13 +1,14 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.ClosedRound.Rejection;
-import io.coppice.run.Fault;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Admission;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Admission;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -37,7 +38,7 @@ import java.util.function.Predicate;
  */
 final class SubmissionVerifier implements AutoCloseable {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final PeekingCursor records;
 
   /** Submissions without a verdict so far, by offset. */
@@ -62,7 +63,7 @@ final class SubmissionVerifier implements AutoCloseable {
 
   private record Submission(LogRecord record, UpdateSubmitted value, ByteBuffer digest) {}
 
-  SubmissionVerifier(EvidenceSource source, RunDefinition run) {
+  SubmissionVerifier(EvidenceSource source, TrainingPlan run) {
     this.run = run;
     this.records = PeekingCursor.ofRun(source, run, Topic.SUBMISSIONS);
   }

@@ -1,16 +1,17 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.schemas.Digests;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,18 +33,18 @@ public final class VerifiedStatistics {
    *
    * @throws UserError if the run lacks a round, is archived, does not verify, or has no result
    */
-  public static TableHistograms.Result histograms(EventLog log, RunDefinition run)
+  public static TableHistograms.Result histograms(EventLog log, TrainingPlan run)
       throws InterruptedException {
     return read(log, run, last -> Histograms.read(run, SumAlgorithm.totals(run, last)));
   }
 
   /** The preprocessing that a run of any algorithm has found. Fails like {@link #histograms}. */
-  public static Optional<DataSpec> preprocessing(EventLog log, RunDefinition run)
+  public static Optional<DataSpec> preprocessing(EventLog log, TrainingPlan run)
       throws InterruptedException {
     return read(log, run, last -> run.algorithm().preprocessing(run, last));
   }
 
-  private static <T> T read(EventLog log, RunDefinition run, Function<RunModel, T> result)
+  private static <T> T read(EventLog log, TrainingPlan run, Function<RunModel, T> result)
       throws InterruptedException {
     log.checkNotArchived(run);
     try {
@@ -57,7 +58,7 @@ public final class VerifiedStatistics {
     }
   }
 
-  private static RunModel last(EventLog log, RunDefinition run) throws InterruptedException {
+  private static RunModel last(EventLog log, TrainingPlan run) throws InterruptedException {
     for (Instant end = Instant.now().plus(LAST_AGGREGATE); ; Thread.sleep(POLL)) {
       try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
         String seal = Digests.hex(Lineage.round(evidence, run, run.lastRound()).getDigest());

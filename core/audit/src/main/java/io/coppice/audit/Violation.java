@@ -3,9 +3,9 @@ package io.coppice.audit;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Figures;
-import io.coppice.run.Fault;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.EarlierRound;

@@ -1,11 +1,12 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
@@ -27,8 +28,8 @@ class NoiseCheckTest {
   @ParameterizedTest
   @CsvSource({"3, false", "2, true", "0, true"})
   void warnsIfOneOfThreeKeepersAddsNoNoise(int honest, boolean warns) {
-    RunDefinition run =
-        RunDefinition.of(
+    TrainingPlan run =
+        TrainingPlan.of(
             Partners.withNoise(
                 new Partners("a", "b", "c")
                     .makePrivate(Definitions.run("r"), new TreeMap<>())

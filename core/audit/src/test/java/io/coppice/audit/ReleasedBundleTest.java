@@ -1,12 +1,13 @@
 package io.coppice.audit;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.run.Algorithm;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
@@ -46,7 +47,7 @@ class ReleasedBundleTest {
     Set<String> policies = new HashSet<>();
     for (Path bundle : bundles()) {
       try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
-        RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
+        TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
         algorithms.add(run.algorithm().name());
         List<MaskOrigin> origins = new ArrayList<>();
         evidence.forEach(
@@ -70,7 +71,7 @@ class ReleasedBundleTest {
   void storedRunsKeepTheirSeal(Path bundle) throws Exception {
     try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
       assertThat(evidence.checkFiles(fraction -> {})).isEmpty();
-      RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
+      TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
       Verification verification =
           new RunVerifier(evidence, run, RunVerifier.Options.all(), round -> {}).verify();
       assertThat(verification.violation()).isEmpty();

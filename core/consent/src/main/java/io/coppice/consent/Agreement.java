@@ -1,10 +1,11 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.annotation.JsonAlias;
 import io.coppice.data.DataSpec;
 import io.coppice.data.table.SchemaDifference;
 import io.coppice.engine.nn.LayerSpec;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -58,7 +59,7 @@ record Agreement(
       return this != OPEN && !isRefusal();
     }
 
-    boolean allows(RunDefinition run) {
+    boolean allows(TrainingPlan run) {
       return this == ONLY_WITH_NOISE
           ? run.hasDifferentialPrivacy()
           : isAgreement() && this != OUTDATED;
@@ -81,7 +82,7 @@ record Agreement(
   record Preprocessing(
       Purpose purpose, DataSpec data, List<Integer> input, List<LayerSpec.Scaling> networkScaling) {
 
-    static Preprocessing of(RunDefinition run) {
+    static Preprocessing of(TrainingPlan run) {
 
       return new Preprocessing(
           run.countsRawValues() ? Purpose.STATISTICS : Purpose.TRAINING,
@@ -90,7 +91,7 @@ record Agreement(
           scaling(run));
     }
 
-    private static List<LayerSpec.Scaling> scaling(RunDefinition run) {
+    private static List<LayerSpec.Scaling> scaling(TrainingPlan run) {
       try {
         return run.architecture().stack().layers().stream()
             .takeWhile(LayerSpec.Scaling.class::isInstance)

@@ -1,12 +1,13 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.KeeperKeys;
@@ -86,7 +87,7 @@ public record Budget(Map<Key, Rounds> lines) {
 
   record Key(String run, String definition, String keepers) {
 
-    Key(RunDefinition run, String keepers) {
+    Key(TrainingPlan run, String keepers) {
       this(run.id(), run.digest(), keepers);
     }
 
@@ -111,7 +112,7 @@ public record Budget(Map<Key, Rounds> lines) {
    * @param ended ids of runs that give back the rounds that they have not used
    * @param isPerPerson whether people have lasting identifiers. A run that has begun stays as it is
    */
-  Budget reserve(RunDefinition run, Set<String> ended, boolean isPerPerson) {
+  Budget reserve(TrainingPlan run, Set<String> ended, boolean isPerPerson) {
     Map<Key, Rounds> changed = new LinkedHashMap<>(releasing(ended::contains).lines);
     if (isPerPerson && !hasSpent(run)) {
       changed.put(new Key(run, PER_PERSON), new Rounds(0, 0));
@@ -123,12 +124,12 @@ public record Budget(Map<Key, Rounds> lines) {
   }
 
   /** Notes that a run may count a cohort at no cost. */
-  Budget reserveFree(RunDefinition run, int cohort) {
+  Budget reserveFree(TrainingPlan run, int cohort) {
     return withCostlessLine(new Key(run, FREE + cohort));
   }
 
   /** Notes the keepers' keys of a free run. With other keys, it would get fresh noise. */
-  Budget spendFree(RunDefinition run, Map<String, KeeperKeys> keepers) {
+  Budget spendFree(TrainingPlan run, Map<String, KeeperKeys> keepers) {
     return withCostlessLine(key(run, keepers));
   }
 
@@ -138,7 +139,7 @@ public record Budget(Map<Key, Rounds> lines) {
     return new Budget(changed);
   }
 
-  boolean isFree(RunDefinition run) {
+  boolean isFree(TrainingPlan run) {
     return lines.keySet().stream()
         .anyMatch(key -> key.isFree() && key.definition.equals(run.digest()));
   }
@@ -152,7 +153,7 @@ public record Budget(Map<Key, Rounds> lines) {
   }
 
   /** Counts a round and all before it. */
-  Budget spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
+  Budget spend(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
     Key own = key(run, keepers);
     double muSquared = GaussianAccountant.muSquaredPerRound(run);
     long counted = lines.containsKey(own) ? lines.get(own).count : 0;
@@ -166,12 +167,12 @@ public record Budget(Map<Key, Rounds> lines) {
   }
 
   /** Whether a round is counted already, and is not just sent again after a restart. */
-  boolean wouldRepeat(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
+  boolean wouldRepeat(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
     long next = spentRounds(run);
     return round < next && (round < next - 1 || !spent(run).getLast().equals(key(run, keepers)));
   }
 
-  private static Key key(RunDefinition run, Map<String, KeeperKeys> keepers) {
+  private static Key key(TrainingPlan run, Map<String, KeeperKeys> keepers) {
     List<?> keys =
         run.keepers().stream()
             .map(name -> keepers.containsKey(name) ? keepers.get(name).getX25519() : null)
@@ -179,7 +180,7 @@ public record Budget(Map<Key, Rounds> lines) {
     return new Key(run, Digests.hex(ContentDigest.ofValues("Keepers", keys)));
   }
 
-  private List<Key> spent(RunDefinition run) {
+  private List<Key> spent(TrainingPlan run) {
     return spent(run.digest());
   }
 
@@ -189,15 +190,15 @@ public record Budget(Map<Key, Rounds> lines) {
         .toList();
   }
 
-  private long spentRounds(RunDefinition run) {
+  private long spentRounds(TrainingPlan run) {
     return spent(run).stream().mapToLong(key -> lines.get(key).count).sum();
   }
 
-  boolean hasSpent(RunDefinition run) {
+  boolean hasSpent(TrainingPlan run) {
     return !spent(run).isEmpty();
   }
 
-  boolean isPerPerson(RunDefinition run) {
+  boolean isPerPerson(TrainingPlan run) {
     return lines.containsKey(new Key(run, PER_PERSON));
   }
 
@@ -225,7 +226,7 @@ public record Budget(Map<Key, Rounds> lines) {
   }
 
   /** Whether a run has become no dearer since an earlier state. */
-  boolean isWithin(Budget before, RunDefinition run) {
+  boolean isWithin(Budget before, TrainingPlan run) {
     Predicate<String> own = run.digest()::equals;
     return muSquared(own) <= before.muSquared(own) * TOLERANCE;
   }
@@ -246,7 +247,7 @@ public record Budget(Map<Key, Rounds> lines) {
   }
 
   /** The least that a person in a reserved run spends on all runs together. */
-  double needed(RunDefinition run) {
+  double needed(TrainingPlan run) {
     return isPerPerson(run) ? common(true) + muSquared(run.digest()::equals) : common(false);
   }
 
@@ -255,7 +256,7 @@ public record Budget(Map<Key, Rounds> lines) {
    *
    * @param all the square of mu of that run and the others together
    */
-  Optional<String> excess(RunDefinition run, double all, Limit limit) {
+  Optional<String> excess(TrainingPlan run, double all, Limit limit) {
     if (all <= limit.muSquared()) {
       return Optional.empty();
     }

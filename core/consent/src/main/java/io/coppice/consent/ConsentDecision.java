@@ -1,6 +1,6 @@
 package io.coppice.consent;
 
-import io.coppice.run.RefusedException;
+import io.coppice.protocol.RefusedException;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Partner;
 import java.util.Optional;

@@ -1,5 +1,7 @@
 package io.coppice.consent;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.Diagnostic;
@@ -9,10 +11,10 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.SchemaDifference;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.relay.RelayTransport;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
@@ -128,7 +130,7 @@ public final class ConsentPolicy {
    *
    * @throws RefusedException if the step needs the budget, and its file is unusable
    */
-  public ConsentDecision decide(RunDefinition run, RunFacts facts) {
+  public ConsentDecision decide(TrainingPlan run, RunFacts facts) {
     boolean isCharged =
         run.hasDifferentialPrivacy()
             && (facts instanceof RunFacts.Data || facts instanceof RunFacts.Update);
@@ -149,7 +151,7 @@ public final class ConsentPolicy {
   }
 
   /** Decides about a run's partners and definition. That may take an audit of an earlier run. */
-  public ConsentDecision decideStart(EventLog log, RunDefinition run) throws InterruptedException {
+  public ConsentDecision decideStart(EventLog log, TrainingPlan run) throws InterruptedException {
     return decide(run, start(log, run));
   }
 
@@ -161,13 +163,13 @@ public final class ConsentPolicy {
    */
   public ConsentDecision decideData(
       EventLog log,
-      RunDefinition run,
+      TrainingPlan run,
       Optional<ExpectedSchema> schema,
       BooleanSupplier hasNewPeople,
       IntSupplier cohort)
       throws InterruptedException {
     ConsentState before = state();
-    Optional<RunDefinition> statistics = statistics(log, run, before);
+    Optional<TrainingPlan> statistics = statistics(log, run, before);
     Set<String> ended = run.hasDifferentialPrivacy() ? endedRuns(log) : Set.of();
     boolean areNew =
         RunConsent.Kind.of(run) == RunConsent.Kind.CONTINUED && hasNewPeople.getAsBoolean();
@@ -199,7 +201,7 @@ public final class ConsentPolicy {
    *
    * @throws RefusedException if the budget's files are unusable
    */
-  public Dataset withinBudgets(RunDefinition run, Dataset data) {
+  public Dataset withinBudgets(TrainingPlan run, Dataset data) {
     if (!run.hasDifferentialPrivacy() || !store.budget().isPerPerson(run)) {
       return data;
     }
@@ -222,7 +224,7 @@ public final class ConsentPolicy {
     return data.withholding(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
   }
 
-  private Set<Long> admit(RunDefinition run, String identifier, Set<Long> present) {
+  private Set<Long> admit(TrainingPlan run, String identifier, Set<Long> present) {
     Function<PersonBudgets, Set<Long>> charge =
         people -> {
           if (people.areAllNew(present)) {
@@ -254,7 +256,7 @@ public final class ConsentPolicy {
   }
 
   /** Whether the owner has agreed to a run's partners, keepers, preprocessing and epsilon. */
-  public boolean hasAgreedTo(RunDefinition run) {
+  public boolean hasAgreedTo(TrainingPlan run) {
     ConsentState now = run.hasDifferentialPrivacy() ? state().with(store.budget()) : state();
     return ConsentRules.wasAgreed(run, now, home().flatMap(PartnerHome::data).isPresent());
   }
@@ -271,12 +273,12 @@ public final class ConsentPolicy {
   }
 
   /** Stores the answer about a run's preprocessing. */
-  public void remember(RunDefinition run, boolean agrees) {
+  public void remember(TrainingPlan run, boolean agrees) {
     change(state -> state.with(state.preprocessing().withAnswer(run, agrees)));
   }
 
   /** Stores the answer about a run. Without noise, a yes also covers its preprocessing. */
-  public void rememberRun(RunDefinition run, boolean agrees) {
+  public void rememberRun(TrainingPlan run, boolean agrees) {
     change(
         state -> {
           ConsentState answered = state.with(state.runs().withAnswer(run, agrees));
@@ -296,7 +298,7 @@ public final class ConsentPolicy {
       Set<Partner> gone =
           before.sets().missingFrom(PartnerSets.joined(relay.partners().lines().toList()));
       gone.removeIf(
-          partner -> log.runs().stream().anyMatch(run -> PartnerSets.isDirect(partner, run)));
+          partner -> Plans.all(log).stream().anyMatch(run -> PartnerSets.isDirect(partner, run)));
       if (!gone.isEmpty()) {
         remember(PartnerSets.Word.GONE, gone);
       }
@@ -316,15 +318,15 @@ public final class ConsentPolicy {
         });
   }
 
-  private RunFacts.Start start(EventLog log, RunDefinition run) throws InterruptedException {
+  private RunFacts.Start start(EventLog log, TrainingPlan run) throws InterruptedException {
     ConsentState state = state();
     return ConsentRules.needsLink(run, state) ? link(log, run, state) : RunFacts.Start.UNCHECKED;
   }
 
-  private synchronized RunFacts.Start link(EventLog log, RunDefinition run, ConsentState state)
+  private synchronized RunFacts.Start link(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {
     if (!starts.containsKey(run.digest())) {
-      Optional<RunDefinition> earlier = log.find(run.continuesFrom().map(EarlierRound::getRun));
+      Optional<TrainingPlan> earlier = Plans.find(log, run.continuesFrom().map(EarlierRound::getRun));
       if (earlier.isEmpty()) {
         return RunFacts.Start.UNCHECKED;
       }
@@ -334,7 +336,7 @@ public final class ConsentPolicy {
               : Lineage.fault(log, run, earlier.get());
       List<String> series = earlier.get().lineage(log.runs());
       boolean isPublic =
-          log.find(Optional.of(series.getLast()))
+          Plans.find(log, Optional.of(series.getLast()))
               .filter(one -> KnownNetwork.hasPublicStart(one.definition()))
               .isPresent();
       starts.put(
@@ -346,16 +348,16 @@ public final class ConsentPolicy {
   }
 
   /** Keepers check no weights of a run with noise, so the agent follows the links itself. */
-  private RunFacts.Ancestry ancestry(EventLog log, RunDefinition run, ConsentState state)
+  private RunFacts.Ancestry ancestry(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {
     Budget budget = store.budget();
     if (budget.hasSpent(run) || state.runs().allows(run)) {
       return RunFacts.Ancestry.AGREED;
     }
-    RunDefinition oldest = run;
+    TrainingPlan oldest = run;
     for (String id : run.lineage(log.runs()).stream().skip(1).toList()) {
-      RunDefinition earlier =
-          log.find(Optional.of(id)).filter(RunDefinition::isPrivate).orElse(null);
+      TrainingPlan earlier =
+          Plans.find(log, Optional.of(id)).filter(TrainingPlan::isPrivate).orElse(null);
       if (earlier == null || !links.holds(log, oldest, earlier)) {
         return RunFacts.Ancestry.UNVERIFIED;
       }
@@ -384,14 +386,14 @@ public final class ConsentPolicy {
   /**
    * The verified statistics that a run's preprocessing follows from, if they may spare a question.
    */
-  private Optional<RunDefinition> statistics(EventLog log, RunDefinition run, ConsentState state)
+  private Optional<TrainingPlan> statistics(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {
     if (run.countsRawValues()
         || run.definition().getModel() != null
         || state.preprocessing().entries().isEmpty()) {
       return Optional.empty();
     }
-    for (RunDefinition earlier : log.runs().reversed()) {
+    for (TrainingPlan earlier : Plans.all(log).reversed()) {
       // With other partners or keepers, the operator could have invented all sums.
       if (earlier.precedes(run.id())
           && earlier.partners().equals(run.partners())
@@ -405,7 +407,7 @@ public final class ConsentPolicy {
     return Optional.empty();
   }
 
-  private static boolean follows(EventLog log, RunDefinition run, RunDefinition statistics)
+  private static boolean follows(EventLog log, TrainingPlan run, TrainingPlan statistics)
       throws InterruptedException {
     try {
       return VerifiedStatistics.preprocessing(log, statistics).stream()

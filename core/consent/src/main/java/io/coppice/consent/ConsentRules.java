@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.ConsentDecision.Ask;
@@ -10,9 +11,9 @@ import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.SchemaDifference;
 import io.coppice.planner.Recipe;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.schemas.AbsenceReason;
@@ -38,12 +39,12 @@ public final class ConsentRules {
 
   private static final int SHOWN_DIGITS = 16;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Terms terms;
   private final PartnerSets sets;
   private ConsentState state;
 
-  private ConsentRules(RunDefinition run, ConsentState state) {
+  private ConsentRules(TrainingPlan run, ConsentState state) {
     this.run = run;
     this.state = state;
     this.terms = state.terms();
@@ -53,7 +54,7 @@ public final class ConsentRules {
   /**
    * Decides whether the partner takes a step of a run. The decision depends only on the arguments.
    */
-  public static ConsentDecision decide(RunDefinition run, ConsentState state, RunFacts facts) {
+  public static ConsentDecision decide(TrainingPlan run, ConsentState state, RunFacts facts) {
     ConsentRules rules = new ConsentRules(run, state);
     return rules.check(facts).orElseGet(() -> new Join(rules.state));
   }
@@ -90,7 +91,7 @@ public final class ConsentRules {
    *
    * @param runsPreprocess false if the owner's own code turns its data into inputs
    */
-  static boolean wasAgreed(RunDefinition run, ConsentState state, boolean runsPreprocess) {
+  static boolean wasAgreed(TrainingPlan run, ConsentState state, boolean runsPreprocess) {
     ConsentRules rules = new ConsentRules(run, state);
     if (!run.isPrivate()) {
       return state.terms().allowsOpenRuns();
@@ -272,7 +273,7 @@ public final class ConsentRules {
   }
 
   /** Whether the decision depends on {@link RunFacts.Start}, which takes a whole audit to find. */
-  static boolean needsLink(RunDefinition run, ConsentState state) {
+  static boolean needsLink(TrainingPlan run, ConsentState state) {
     ConsentRules rules = new ConsentRules(run, state);
     return run.isPrivate()
         && !run.hasDifferentialPrivacy()
@@ -431,7 +432,7 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> preprocessing(
-      ExpectedSchema schema, Optional<RunDefinition> statistics) {
+      ExpectedSchema schema, Optional<TrainingPlan> statistics) {
     try {
       state = state.with(state.preprocessing().consider(run, schema, statistics));
     } catch (DataFormatException e) {
@@ -479,7 +480,7 @@ public final class ConsentRules {
   }
 
   /** Whether the decision depends on the run's {@link RunFacts.Ancestry}. */
-  static boolean checksTiming(RunDefinition run, Terms terms) {
+  static boolean checksTiming(TrainingPlan run, Terms terms) {
     return run.hasDifferentialPrivacy()
         && terms.definition().isEmpty()
         && !(terms.peers() instanceof Terms.Anybody)

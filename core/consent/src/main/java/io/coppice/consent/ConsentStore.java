@@ -12,7 +12,7 @@ import io.coppice.common.Caches;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.data.table.SchemaDifference;
-import io.coppice.run.RefusedException;
+import io.coppice.protocol.RefusedException;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;

@@ -1,7 +1,7 @@
 package io.coppice.consent;
 
 import io.coppice.consent.PartnerSets.Word;
-import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.protocol.relay.NoiseTerms.Need;
 import io.coppice.schemas.Partner;
 import java.time.LocalDate;
 import java.util.List;

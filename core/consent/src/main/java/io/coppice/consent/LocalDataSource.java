@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
@@ -20,7 +21,7 @@ import io.coppice.data.table.ValidationSplit;
 import io.coppice.engine.nn.Shape;
 import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import java.io.File;
 import java.io.IOException;
@@ -455,7 +456,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   @Override
-  public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
+  public Optional<ExpectedSchema> schemaFor(TrainingPlan run) throws InterruptedException {
     refreshForRun();
     return Optional.of(schema());
   }
@@ -476,7 +477,7 @@ public final class LocalDataSource implements PartnerData {
    * person would let 49 others in, which is more than the noise hides.
    */
   @Override
-  public synchronized AgentData samplesFor(RunDefinition run) {
+  public synchronized AgentData samplesFor(TrainingPlan run) {
     checkRead();
     if (!hasNewestOptions()) { // they may hide a column
       throw new DataFormatException(
@@ -507,7 +508,7 @@ public final class LocalDataSource implements PartnerData {
         split);
   }
 
-  private void checkUsable(RunDefinition run, Dataset data) {
+  private void checkUsable(TrainingPlan run, Dataset data) {
 
     if (asksOwner
         && data.grouping().describesNoPeople()
@@ -518,7 +519,7 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  private AgentData.Split split(RunDefinition run, Dataset data) {
+  private AgentData.Split split(TrainingPlan run, Dataset data) {
     ValidationSplit rule = SplitStore.ruleFor(run, home, data);
     if (!rule.recognises(data)) {
       tell(
@@ -537,7 +538,7 @@ public final class LocalDataSource implements PartnerData {
 
   /** Validation sums are public on their own, so the rule of 50 holds for their rows, too. */
   private synchronized Dataset chooseValidation(
-      RunDefinition run, Dataset data, Dataset heldOut, Dataset fitted) {
+      TrainingPlan run, Dataset data, Dataset heldOut, Dataset fitted) {
     DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data, heldOut);
     DifferencingGuard ofRuns = DifferencingGuard.ofValidated(home, data, heldOut);
     Dataset cohort = all.choose(labelled(heldOut));
@@ -564,14 +565,14 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /** The run may have another label than the one that was checked when the data were read. */
-  private void tellLeaks(RunDefinition run, Dataset data) {
+  private void tellLeaks(TrainingPlan run, Dataset data) {
     Optional<String> checked = TableSamples.of(data).flatMap(TableSamples::label);
     if (!checked.equals(run.dataSpec().label())) {
       LabelLeaks.in(data, run.dataSpec()).forEach(note -> tell(run, note));
     }
   }
 
-  private synchronized Dataset describe(RunDefinition run, Dataset data, Dataset fitted) {
+  private synchronized Dataset describe(TrainingPlan run, Dataset data, Dataset fitted) {
     if (!run.preparesNoiselessTraining()) {
       tell(run, Diagnostic.info(fitted.aboutRecords()));
     }
@@ -580,7 +581,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private synchronized Dataset choose(
-      RunDefinition run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
+      TrainingPlan run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
     // First without the run. Otherwise the operator's classes could make any change look large.
     DifferencingGuard all = new DifferencingGuard(home, data);
     Dataset cohort = all.choose(labelled(data));
@@ -610,7 +611,7 @@ public final class LocalDataSource implements PartnerData {
     return chosen;
   }
 
-  private List<DifferencingGuard> guards(RunDefinition run, Dataset data) {
+  private List<DifferencingGuard> guards(TrainingPlan run, Dataset data) {
     List<DifferencingGuard> guards = new ArrayList<>();
     if (run.algorithm().disclosure() == Disclosure.SUMS_BY_CLASS) {
       guards.addAll(DifferencingGuard.byClass(home, labelled(data)));
@@ -619,7 +620,7 @@ public final class LocalDataSource implements PartnerData {
     return guards;
   }
 
-  private boolean mayTrain(RunDefinition run, Dataset data, Dataset chosen) {
+  private boolean mayTrain(TrainingPlan run, Dataset data, Dataset chosen) {
     Dataset used = RareValueSuppression.protect(chosen);
     news(data, used).forEach(note -> tell(run, note));
     return RareValueSuppression.people(chosen) >= MIN
@@ -632,7 +633,7 @@ public final class LocalDataSource implements PartnerData {
         .filter(note -> !read.notes().contains(note) && !SchemaSkew.isSummary(note));
   }
 
-  private void tell(RunDefinition run, Diagnostic note) {
+  private void tell(TrainingPlan run, Diagnostic note) {
     if (told.add(note)) {
       say.accept(note.about("Run " + run.id()));
     }

@@ -1,15 +1,16 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.util.Optional;
 
 /** Gives an agent its data whenever it joins a run. Several runs may ask at the same time. */
 public interface PartnerData {
 
   /** How the owner expects its data to be read; empty if no run can choose that. */
-  default Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
+  default Optional<ExpectedSchema> schemaFor(TrainingPlan run) throws InterruptedException {
     return Optional.empty();
   }
 
@@ -24,5 +25,5 @@ public interface PartnerData {
   }
 
   /** The samples. The agent asks for them only after the owner has agreed to the run. */
-  AgentData samplesFor(RunDefinition run) throws InterruptedException;
+  AgentData samplesFor(TrainingPlan run) throws InterruptedException;
 }

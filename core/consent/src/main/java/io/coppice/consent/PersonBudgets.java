@@ -1,8 +1,9 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -65,7 +66,7 @@ final class PersonBudgets {
    * @param present the people in the data, as {@code Dataset.person} names them
    * @param budget has reserved the run
    */
-  Set<Long> admit(RunDefinition run, Set<Long> present, Budget budget, Budget.Limit limit) {
+  Set<Long> admit(TrainingPlan run, Set<Long> present, Budget budget, Budget.Limit limit) {
     String digest = run.digest();
     if (!runs.contains(digest)) {
       if (budget.hasSpent(run)) {

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.PlainText;
 import io.coppice.consent.Agreement.Answer;
 import io.coppice.consent.Agreement.Preprocessing;
@@ -8,7 +9,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.table.ExpectedSchema;
 import io.coppice.data.table.SchemaDifference;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DataColumn;
 import io.coppice.schemas.DataDefinition;
@@ -40,7 +41,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
    * @throws DataFormatException if the first one names a column that the schema lacks
    */
   PreprocessingConsent consider(
-      RunDefinition run, ExpectedSchema schema, Optional<RunDefinition> statistics) {
+      TrainingPlan run, ExpectedSchema schema, Optional<TrainingPlan> statistics) {
     DataSpec spec = run.dataSpec();
     List<SchemaDifference> differences = schema.differences(spec, true);
     if (find(run).filter(known -> known.preprocessing().isEmpty()).isPresent()) {
@@ -85,7 +86,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
    * Whether statistics may spare the question about a run: the very first one, or one after a yes
    * to them. Only once, because a partner who helps the operator can steer their sums.
    */
-  boolean mayFollow(RunDefinition run, RunDefinition statistics) {
+  boolean mayFollow(TrainingPlan run, TrainingPlan statistics) {
     Answer answer =
         find(statistics).filter(one -> !one.recovered()).map(Agreement::answer).orElse(Answer.OPEN);
     Optional<String> origin = Optional.of(origin(statistics));
@@ -95,7 +96,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /** Whether a run's preprocessing was agreed to because of these statistics. */
-  boolean follows(RunDefinition run, RunDefinition statistics) {
+  boolean follows(TrainingPlan run, TrainingPlan statistics) {
     return find(run).flatMap(Agreement::derivedFrom).equals(Optional.of(origin(statistics)));
   }
 
@@ -103,29 +104,29 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
    * Before a training without noise, repeated histograms need a new consent, so each run has its
    * own.
    */
-  private static String origin(RunDefinition statistics) {
+  private static String origin(TrainingPlan statistics) {
     return statistics.preparesNoiselessTraining() ? statistics.digest() : id(statistics);
   }
 
-  public boolean allows(RunDefinition run) {
+  public boolean allows(TrainingPlan run) {
     return answer(run).filter(answer -> answer.allows(run)).isPresent();
   }
 
   /** Whether the agent has seen a run, and stays away from it until its owner says yes. */
-  public boolean needsYes(RunDefinition run) {
+  public boolean needsYes(TrainingPlan run) {
     return answer(run).filter(answer -> !answer.allows(run)).isPresent();
   }
 
-  boolean isKnown(RunDefinition run) {
+  boolean isKnown(TrainingPlan run) {
     return answer(run).isPresent();
   }
 
-  boolean isDeclined(RunDefinition run) {
+  boolean isDeclined(TrainingPlan run) {
     return answer(run).filter(Answer::isRefusal).isPresent();
   }
 
   /** What is new in a run's preprocessing, compared with the most similar agreed one. */
-  public List<String> changes(RunDefinition run) {
+  public List<String> changes(TrainingPlan run) {
     Preprocessing now = Preprocessing.of(run);
     List<String> changes =
         agreed()
@@ -142,7 +143,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /** A no to a run without differential privacy does not end a series with differential privacy. */
-  PreprocessingConsent withAnswer(RunDefinition run, boolean agrees) {
+  PreprocessingConsent withAnswer(TrainingPlan run, boolean agrees) {
     Optional<String> derivedFrom = find(run).flatMap(Agreement::derivedFrom);
     if (agrees) { // a fresh yes counts in full, also after a recovered answer
       return with(
@@ -185,7 +186,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /** The file with a run's preprocessing, relative to the partner's directory. */
-  public static String file(RunDefinition run) {
+  public static String file(TrainingPlan run) {
     return DIRECTORY + "/" + id(run) + ".json";
   }
 
@@ -206,7 +207,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /** Equal for runs with the same preprocessing. */
-  static String id(RunDefinition run) {
+  static String id(TrainingPlan run) {
     return digest(Preprocessing.of(run))
         + (run.countsRawValues() ? "-" + run.algorithm().name() : "");
   }
@@ -267,21 +268,21 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return entries.values().stream().filter(entry -> entry.answer().wasAgreed());
   }
 
-  private Optional<Agreement> find(RunDefinition run) {
+  private Optional<Agreement> find(TrainingPlan run) {
     return Optional.ofNullable(entries.get(id(run)));
   }
 
   /** How a run differed from the owner's schema when its latest question came up. */
-  public List<SchemaDifference> differences(RunDefinition run) {
+  public List<SchemaDifference> differences(TrainingPlan run) {
     return find(run).map(Agreement::differences).orElse(List.of());
   }
 
-  private Optional<Answer> answer(RunDefinition run) {
+  private Optional<Answer> answer(TrainingPlan run) {
     return find(run).map(Agreement::answer);
   }
 
   private PreprocessingConsent with(
-      RunDefinition run,
+      TrainingPlan run,
       Answer answer,
       List<SchemaDifference> differences,
       Optional<String> derivedFrom) {
@@ -292,7 +293,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
             answer, Optional.of(Preprocessing.of(run)), differences, derivedFrom, isRecovered));
   }
 
-  private PreprocessingConsent with(RunDefinition run, Agreement entry) {
+  private PreprocessingConsent with(TrainingPlan run, Agreement entry) {
     Map<String, Agreement> changed = new TreeMap<>(entries);
     changed.put(id(run), entry);
     return new PreprocessingConsent(changed);

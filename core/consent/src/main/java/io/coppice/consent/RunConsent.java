@@ -1,7 +1,8 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.planner.Recipe;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.KnownNetwork;
 import java.time.LocalDate;
 import java.util.EnumSet;
@@ -71,7 +72,7 @@ public record RunConsent(Map<String, Entry> entries) {
     CONTINUED,
     NOISY;
 
-    static Kind of(RunDefinition run) {
+    static Kind of(TrainingPlan run) {
       if (run.hasDifferentialPrivacy()) {
         return run.preparesNoiselessTraining() ? STATISTICS : NOISY;
       }
@@ -130,7 +131,7 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /** Notes a run without noise as allowed, or as a question. */
-  RunConsent consider(RunDefinition run, RunFacts.Data facts, Terms terms) {
+  RunConsent consider(TrainingPlan run, RunFacts.Data facts, Terms terms) {
     Answer before = answer(run).orElse(Answer.OPEN);
     if (before != Answer.OPEN && !(before == Answer.USUAL && terms.requiresNoise())) {
       return this;
@@ -158,7 +159,7 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   private static Set<Concern> concerns(
-      RunDefinition run, RunFacts.Data facts, Map<String, String> deviations, List<Entry> allowed) {
+      TrainingPlan run, RunFacts.Data facts, Map<String, String> deviations, List<Entry> allowed) {
     Kind kind = Kind.of(run);
     String preprocessing = PreprocessingConsent.id(run);
     Set<Concern> concerns = EnumSet.of(Concern.NO_NOISE);
@@ -199,7 +200,7 @@ public record RunConsent(Map<String, Entry> entries) {
    * @param isChecked false if only an earlier answer counts
    */
   RunConsent considerNetwork(
-      RunDefinition run, RunFacts.Data facts, Terms terms, boolean isChecked) {
+      TrainingPlan run, RunFacts.Data facts, Terms terms, boolean isChecked) {
     if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
       return this;
     }
@@ -225,7 +226,7 @@ public record RunConsent(Map<String, Entry> entries) {
    *
    * @param concerns empty if they need no question
    */
-  RunConsent considerHistograms(RunDefinition run, Set<Concern> concerns, LocalDate today) {
+  RunConsent considerHistograms(TrainingPlan run, Set<Concern> concerns, LocalDate today) {
     if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
       return this;
     }
@@ -235,7 +236,7 @@ public record RunConsent(Map<String, Entry> entries) {
         : with(key, question(run, today, concerns, Map.of(), List.of(), Optional.empty()));
   }
 
-  boolean awaitsFirstAnswer(RunDefinition run, Terms terms) {
+  boolean awaitsFirstAnswer(TrainingPlan run, Terms terms) {
     return firstAnswer(run)
         .filter(
             entry ->
@@ -248,14 +249,14 @@ public record RunConsent(Map<String, Entry> entries) {
    *
    * @param limit an epsilon as text
    */
-  RunConsent wanting(RunDefinition run, String limit, LocalDate today) {
+  RunConsent wanting(TrainingPlan run, String limit, LocalDate today) {
     Entry entry =
         question(run, today, Set.of(Concern.BUDGET), Map.of(), List.of(), Optional.of(limit));
     return with(run.digest(), isDeclined(run) ? entry.with(Answer.NO) : entry);
   }
 
   private static Entry question(
-      RunDefinition run,
+      TrainingPlan run,
       LocalDate day,
       Set<Concern> concerns,
       Map<String, String> deviations,
@@ -275,7 +276,7 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /** Why the agent stays away from a run that it has seen; empty if nothing keeps it. */
-  public List<Concern> concerns(RunDefinition run, Terms terms) {
+  public List<Concern> concerns(TrainingPlan run, Terms terms) {
     return entry(run)
         .filter(entry -> !entry.isAllowed())
         .map(entry -> entry.open(terms))
@@ -283,7 +284,7 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /** Returns the settings that the question about a run names, as texts for people. */
-  public List<String> unusualSettings(RunDefinition run) {
+  public List<String> unusualSettings(TrainingPlan run) {
     return entry(run)
         .map(
             entry ->
@@ -292,24 +293,24 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /** Returns the limit for epsilon that a run needs; empty unless it exceeds the budget. */
-  public Optional<String> neededLimit(RunDefinition run) {
+  public Optional<String> neededLimit(TrainingPlan run) {
     return entry(run).flatMap(Entry::neededLimit);
   }
 
   /** Whether the owner has said yes to this very run. With noise, a yes covers only training. */
-  public boolean isApproved(RunDefinition run) {
+  public boolean isApproved(TrainingPlan run) {
     return !run.hasDifferentialPrivacy() && answer(run).equals(Optional.of(Answer.YES));
   }
 
-  boolean allows(RunDefinition run) {
+  boolean allows(TrainingPlan run) {
     return entry(run).filter(Entry::isAllowed).isPresent();
   }
 
-  boolean isDeclined(RunDefinition run) {
+  boolean isDeclined(TrainingPlan run) {
     return answer(run).equals(Optional.of(Answer.NO));
   }
 
-  RunConsent withAnswer(RunDefinition run, boolean agrees) {
+  RunConsent withAnswer(TrainingPlan run, boolean agrees) {
     return entry(run)
         .filter(entry -> !entry.isAllowed()) // another terminal was faster
         .filter(
@@ -325,7 +326,7 @@ public record RunConsent(Map<String, Entry> entries) {
         .collect(Collectors.toMap(Map.Entry::getKey, one -> one.getValue().answer));
   }
 
-  RunConsent without(RunDefinition run) {
+  RunConsent without(TrainingPlan run) {
     return without(run.digest());
   }
 
@@ -341,23 +342,23 @@ public record RunConsent(Map<String, Entry> entries) {
     return new RunConsent(changed);
   }
 
-  private Optional<Entry> entry(RunDefinition run) {
+  private Optional<Entry> entry(TrainingPlan run) {
     return Optional.ofNullable(entries.get(key(run)));
   }
 
-  private Optional<Entry> firstAnswer(RunDefinition run) {
+  private Optional<Entry> firstAnswer(TrainingPlan run) {
     return Optional.ofNullable(entries.get(run.digest() + FIRST));
   }
 
   /** The question about network or histograms comes before that about the budget. */
-  private String key(RunDefinition run) {
+  private String key(TrainingPlan run) {
     return firstAnswer(run)
         .filter(entry -> !entry.isAllowed() || !entries.containsKey(run.digest()))
         .map(_ -> run.digest() + FIRST)
         .orElse(run.digest());
   }
 
-  private Optional<Answer> answer(RunDefinition run) {
+  private Optional<Answer> answer(TrainingPlan run) {
     return entry(run).map(Entry::answer);
   }
 }

@@ -1,7 +1,8 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.table.ExpectedSchema;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
 import java.time.LocalDate;
@@ -25,7 +26,7 @@ public sealed interface RunFacts {
    * @param ancestry of a run with noise, for which the other facts are not gathered
    */
   record Start(
-      Optional<RunDefinition> earlier,
+      Optional<TrainingPlan> earlier,
       Optional<String> linkFault,
       List<String> operatorSeries,
       Ancestry ancestry)
@@ -62,7 +63,7 @@ public sealed interface RunFacts {
   record Data(
       Start start,
       Optional<ExpectedSchema> schema,
-      Optional<RunDefinition> statistics,
+      Optional<TrainingPlan> statistics,
       Set<String> endedRuns,
       boolean hasNewPeople,
       int cohort,

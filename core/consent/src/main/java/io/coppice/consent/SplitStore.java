@@ -1,9 +1,10 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.table.ValidationSplit;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -21,7 +22,7 @@ final class SplitStore {
    * @param table as it was read
    * @throws DataFormatException if the file is damaged
    */
-  static ValidationSplit ruleFor(RunDefinition run, PartnerHome home, Dataset table) {
+  static ValidationSplit ruleFor(TrainingPlan run, PartnerHome home, Dataset table) {
     Optional<ValidationSplit> stored =
         home.readJson(
             FILE,

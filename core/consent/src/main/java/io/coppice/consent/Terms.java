@@ -1,6 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.Partner;
 import java.nio.ByteBuffer;
@@ -101,7 +102,7 @@ public record Terms(
   }
 
   /** Whether the owner leaves the checks of a run to the keepers of other partners. */
-  boolean reliesOnOthers(RunDefinition run) {
+  boolean reliesOnOthers(TrainingPlan run) {
     return run.isPrivate()
         && peers instanceof Asked(String partner)
         && !run.keepers().contains(partner);

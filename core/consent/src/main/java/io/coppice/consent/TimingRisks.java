@@ -1,10 +1,11 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -42,7 +43,7 @@ final class TimingRisks {
    *
    * @param continuesAgreed whether it provably has the network and scaling of an agreed run
    */
-  static List<String> settings(RunDefinition run, boolean continuesAgreed) {
+  static List<String> settings(TrainingPlan run, boolean continuesAgreed) {
     List<String> keys = new ArrayList<>();
     if (!run.hasLayers()) {
       return keys;
@@ -77,7 +78,7 @@ final class TimingRisks {
     return keys;
   }
 
-  private static boolean hasUsualNetwork(RunDefinition run) {
+  private static boolean hasUsualNetwork(TrainingPlan run) {
     String network = run.definition().getArchitecture().getNetwork();
     return NETWORKS_FOR_ROWS.contains(network)
         || (!run.readsRows() && OTHER_NETWORKS.contains(network));

@@ -1,10 +1,11 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -42,16 +43,16 @@ public final class VerifiedLinks {
   }
 
   /** Whether this partner has verified a link, with {@link Lineage.Updates#UNCONFIRMED}. */
-  public static boolean isStored(PartnerHome home, RunDefinition run, RunDefinition earlier) {
+  public static boolean isStored(PartnerHome home, TrainingPlan run, TrainingPlan earlier) {
     return home.lines(DIRECTORY + "/" + run.digest()).contains(earlier.digest());
   }
 
-  boolean holds(EventLog log, RunDefinition run, RunDefinition earlier)
+  boolean holds(EventLog log, TrainingPlan run, TrainingPlan earlier)
       throws InterruptedException {
     return run.continuesFrom().isPresent() && holds(run, earlier, () -> check(log, run, earlier));
   }
 
-  synchronized boolean holds(RunDefinition run, RunDefinition earlier, Check check)
+  synchronized boolean holds(TrainingPlan run, TrainingPlan earlier, Check check)
       throws InterruptedException {
     if (home.filter(own -> isStored(own, run, earlier)).isPresent()) {
       return true;
@@ -65,7 +66,7 @@ public final class VerifiedLinks {
     return holds;
   }
 
-  private static Verdict check(EventLog log, RunDefinition run, RunDefinition earlier)
+  private static Verdict check(EventLog log, TrainingPlan run, TrainingPlan earlier)
       throws InterruptedException {
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1).isEmpty()
@@ -76,7 +77,7 @@ public final class VerifiedLinks {
     }
   }
 
-  private static void store(PartnerHome home, RunDefinition run, RunDefinition earlier) {
+  private static void store(PartnerHome home, TrainingPlan run, TrainingPlan earlier) {
     home.subdirectory(DIRECTORY);
     home.write(
         DIRECTORY + "/" + run.digest(),

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,13 +12,13 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.data.table.SchemaDifference;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.planner.Facts;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -110,13 +111,13 @@ class AgreedSchemaTest {
     return new LocalDataSource(clinic.home, file, note -> said.add(note.toString()));
   }
 
-  private RunDefinition run(LocalDataSource data, DataSpec wanted) {
+  private TrainingPlan run(LocalDataSource data, DataSpec wanted) {
     Facts facts = Clinic.COALITION.with(new Facts.Data(data.newest(), wanted));
     return clinic.define(
         "run", RunPlanner.plan(Clinic.given("privacy.epsilon=3"), facts).definition());
   }
 
-  private static long[] gradients(RunDefinition run, Dataset rows) {
+  private static long[] gradients(TrainingPlan run, Dataset rows) {
     return ClippedGradientSum.of(
             new LocalTrainer(run.architecture(), run.loss(), 1),
             rows,
@@ -130,7 +131,7 @@ class AgreedSchemaTest {
    * Sums over the training rows, the held-out rows, and all rows, each divided by its sensitivity.
    */
   private static List<double[]> sums(
-      LocalDataSource data, RunDefinition run, TableHistograms histograms) {
+      LocalDataSource data, TrainingPlan run, TableHistograms histograms) {
     AgentData own = data.samplesFor(run).preprocess(run);
     Dataset rows = histograms.preprocess(data.newest());
     double[] counts = new double[histograms.length()];
@@ -158,7 +159,7 @@ class AgreedSchemaTest {
     List<String> lines =
         named == null ? withoutNames(table(person, separator)) : table(person, separator);
     LocalDataSource without = agree("a.csv", lines);
-    RunDefinition run = run(without, spec);
+    TrainingPlan run = run(without, spec);
     List<Feature> columns = new ArrayList<>(spec.columns());
     columns.set(0, Feature.Number.ofRange("cost", 0, 2000));
     TableHistograms histograms = new TableHistograms(spec.withColumns(columns));
@@ -282,7 +283,7 @@ class AgreedSchemaTest {
       })
   void noRunGetsABadExportOrTheOneBefore(String good, String bad, String why) throws IOException {
     LocalDataSource data = agree("a.csv", table("patient", ";"));
-    RunDefinition run = run(data, spec);
+    TrainingPlan run = run(data, spec);
     Files.writeString(
         file, Files.readString(file, ISO_8859_1).replace(good, bad) + "\n", ISO_8859_1);
     data.refresh();
@@ -405,7 +406,7 @@ class AgreedSchemaTest {
   })
   void refusedOptionsKeepTheEarlierDataFromRuns(String name, String text) throws IOException {
     LocalDataSource data = agree("a.csv", table("patient", ";"));
-    RunDefinition run = run(data, spec);
+    TrainingPlan run = run(data, spec);
     Path options = Files.writeString(directory.resolve(name), text);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
     assertThat(said.getLast()).contains("No new run gets your data", name);

@@ -1,9 +1,10 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
@@ -42,7 +43,7 @@ class BudgetTest {
               Optional.of(file)));
     }
 
-    void reserve(RunDefinition run, String... ended) {
+    void reserve(TrainingPlan run, String... ended) {
       consent
           .decide(
               run,
@@ -56,7 +57,7 @@ class BudgetTest {
           .enforce();
     }
 
-    void spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
+    void spend(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
       consent.decide(run, new RunFacts.Update(round, keepers)).enforce();
     }
   }
@@ -65,8 +66,8 @@ class BudgetTest {
     return new Agent(limit, directory.resolve("budget.txt"));
   }
 
-  private RunDefinition run(String id, double epsilon) {
-    return RunDefinition.of(
+  private TrainingPlan run(String id, double epsilon) {
+    return TrainingPlan.of(
         Partners.withNoise(
             partners.makePrivate(Definitions.run(id), new TreeMap<>()).build(), epsilon),
         0);
@@ -79,7 +80,7 @@ class BudgetTest {
 
   @Test
   void aRunIsReservedWholeAndGivesBackUnusedRounds() {
-    RunDefinition first = run("tumours-1", 8);
+    TrainingPlan first = run("tumours-1", 8);
     budget("8").reserve(first);
     assertThatThrownBy(() -> budget("8").reserve(run("tumours-2", 8)))
         .hasMessageStartingWith(
@@ -100,7 +101,7 @@ class BudgetTest {
 
   @Test
   void aRoundCountsOnceHoweverOftenItIsSentButAReplayedRunCountsAgain() {
-    RunDefinition run = run("r", 8);
+    TrainingPlan run = run("r", 8);
     for (int round : new int[] {0, 0, 1, 9, 9, 3}) {
       budget("8").reserve(run);
       budget("8").spend(run, keepers(1), round);
@@ -116,7 +117,7 @@ class BudgetTest {
   @Test
   void aLimitOfEightLastsForAYearOfMonthlyRuns() {
     for (int month = 1; month <= 12; month++) {
-      RunDefinition run = run("month-" + month, 1.9);
+      TrainingPlan run = run("month-" + month, 1.9);
       budget("8").reserve(run, "month-" + (month - 1));
       budget("8").spend(run, keepers(month), 9);
     }
@@ -126,7 +127,7 @@ class BudgetTest {
 
   @Test
   void theOwnerDecides() {
-    RunDefinition bare = RunDefinition.of(Definitions.run("bare").build(), 0);
+    TrainingPlan bare = TrainingPlan.of(Definitions.run("bare").build(), 0);
     budget(null).reserve(bare);
     budget("8").reserve(bare);
     assertThat(directory).isEmptyDirectory();

@@ -1,7 +1,8 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
@@ -9,7 +10,7 @@ import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
@@ -90,7 +91,7 @@ final class Clinic {
   }
 
   /** What {@code run start} defines for these data, and these {@code KEY=VALUE} settings. */
-  RunDefinition run(String id, String... settings) {
+  TrainingPlan run(String id, String... settings) {
     // Columns that are given need no histograms, so the run keeps its whole epsilon.
     Overrides given = given(settings);
     if (given.hasDifferentialPrivacy() && !given.has(DataSettings.COLUMNS, Settings.FILE)) {
@@ -100,7 +101,7 @@ final class Clinic {
   }
 
   /** The noisy statistics before such a run. */
-  RunDefinition histograms(String id, String... settings) {
+  TrainingPlan histograms(String id, String... settings) {
     return define(id, plan(given(settings)).statistics().orElseThrow());
   }
 
@@ -109,15 +110,15 @@ final class Clinic {
   }
 
   /** Defines a run that continues an earlier one, as {@code --from} does. */
-  RunDefinition next(String id, RunDefinition earlier, String... settings) {
+  TrainingPlan next(String id, TrainingPlan earlier, String... settings) {
     EarlierRound from = new EarlierRound(earlier.id(), 0, ByteBuffer.allocate(32));
     Facts.Previous previous =
         new Facts.Previous(earlier, earlier, from, Mask.full(earlier.layout()), List.of());
     return define(id, RunPlanner.plan(given(settings), COALITION.with(previous)).definition());
   }
 
-  RunDefinition define(String id, TrainingRun run) {
-    return RunDefinition.of(TrainingRun.newBuilder(run).setRunId(id).build(), 0);
+  TrainingPlan define(String id, TrainingRun run) {
+    return TrainingPlan.of(TrainingRun.newBuilder(run).setRunId(id).build(), 0);
   }
 
   static Overrides given(String... settings) {
@@ -127,7 +128,7 @@ final class Clinic {
   }
 
   /** Lets the agent look at a run, whose link to an earlier one has been verified. */
-  ConsentDecision decide(RunDefinition run, String... ended) {
+  ConsentDecision decide(TrainingPlan run, String... ended) {
     LocalDataSource data = data();
     RunFacts.Start verified =
         new RunFacts.Start(

@@ -1,12 +1,13 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.consent.PartnerSets.Word;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -83,7 +84,7 @@ class ConsentSimulationTest {
   }
 
   /** A run in the operator's log. A replay of its definition has other keys of the keepers. */
-  private record Run(RunDefinition definition, int keeperKeys, int round) {}
+  private record Run(TrainingPlan definition, int keeperKeys, int round) {}
 
   private record Disk(Map<String, Partner> invited, Map<String, Run> runs) {
 
@@ -258,7 +259,7 @@ class ConsentSimulationTest {
         Partners.withNoise(run, any(List.of(2, 5)));
         run.getPrivacy().setPatienceMillis(random.nextInt(4) > 0 ? 1L : null);
       }
-      disk.runs.put(run.getRunId(), new Run(RunDefinition.of(run, 0), random.nextInt(), 0));
+      disk.runs.put(run.getRunId(), new Run(TrainingPlan.of(run, 0), random.nextInt(), 0));
       joined.remove(run.getRunId());
     }
 
@@ -267,7 +268,7 @@ class ConsentSimulationTest {
      * outages.
      */
     private void train(Run logged) {
-      RunDefinition run = logged.definition;
+      TrainingPlan run = logged.definition;
       KeeperKeys key =
           new KeeperKeys(ByteBuffer.allocate(4).putInt(0, logged.keeperKeys), null, null);
       Map<String, KeeperKeys> keepers = new HashMap<>();
@@ -306,7 +307,7 @@ class ConsentSimulationTest {
     }
 
     /** Keepers answer once per round, so one set of keepers gives one sum at most. */
-    private void checkKeepers(RunDefinition run, int round, Map<String, KeeperKeys> keepers) {
+    private void checkKeepers(TrainingPlan run, int round, Map<String, KeeperKeys> keepers) {
       assertThat(blindedFor.computeIfAbsent(List.of(run.digest(), round), _ -> keepers))
           .as("a second sum of round %d", round)
           .isEqualTo(keepers);
@@ -316,7 +317,7 @@ class ConsentSimulationTest {
     }
 
     /** The operator may claim that any run has ended, to free its budget. */
-    private boolean join(RunDefinition run) {
+    private boolean join(TrainingPlan run) {
       Set<String> ended = Set.of(any(disk.runs.keySet()));
       if (!allows(
           run,
@@ -352,7 +353,7 @@ class ConsentSimulationTest {
       return chosen.stream().map(personOf::get).collect(BitSet::new, BitSet::set, BitSet::or);
     }
 
-    private boolean allows(RunDefinition run, RunFacts step) {
+    private boolean allows(TrainingPlan run, RunFacts step) {
       ConsentDecision decision = ConsentRules.decide(run, state, step);
       assertThat(ConsentRules.decide(run, state, step)).isEqualTo(decision);
       state = decision.state();
@@ -375,7 +376,7 @@ class ConsentSimulationTest {
       return decision instanceof ConsentDecision.Join;
     }
 
-    private void checkSum(RunDefinition run, Set<Partner> contributors) {
+    private void checkSum(TrainingPlan run, Set<Partner> contributors) {
       assertThat(run.partners())
           .isSubsetOf(compared)
           .noneMatch(replaced::contains)

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
@@ -12,7 +13,7 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -71,13 +72,13 @@ class FixedAnswersTest {
             Optional.of(Budget.Limit.NONE),
             countingRuns);
     ConsentDecision decision =
-        ConsentRules.decide(RunDefinition.of(defined, 0), ConsentState.of(terms), step);
+        ConsentRules.decide(TrainingPlan.of(defined, 0), ConsentState.of(terms), step);
     assertThat(decision).isNotInstanceOf(ConsentDecision.Ask.class);
     return decision.objection().map(why -> why.reason() + ": " + why.sentence()).orElse("");
   }
 
   private String digest() {
-    return RunDefinition.of(run, 0).digest();
+    return TrainingPlan.of(run, 0).digest();
   }
 
   @Test
@@ -133,7 +134,7 @@ class FixedAnswersTest {
   @Test
   void foreignWeightsNeedTheDigest() {
     allowsOpenRuns = true;
-    RunDefinition seeded = RunDefinition.of(run, 0);
+    TrainingPlan seeded = TrainingPlan.of(run, 0);
     run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
     String digits = digest().substring(0, 16);
     assertThat(refusal(run)).contains("a network of its own", "--definition " + digits);
@@ -171,7 +172,7 @@ class FixedAnswersTest {
     assertThat(refusal(statistics("r-statistics-2").definition())).contains("add it to --run");
   }
 
-  private static RunDefinition statistics(String id) {
+  private static TrainingPlan statistics(String id) {
     DataSpec spec =
         new DataSpec(
             Optional.of("label"),
@@ -186,7 +187,7 @@ class FixedAnswersTest {
             null,
             null,
             null);
-    return RunDefinition.of(
+    return TrainingPlan.of(
         RunPlanner.statistics(
                 new Overrides(), Facts.of(Purpose.EXPERIMENT), new StatisticsQuery(spec))
             .named(id),
@@ -195,7 +196,7 @@ class FixedAnswersTest {
 
   @Test
   void foreignWeightsNeedTheDigestWithNoiseToo() {
-    RunDefinition seeded = RunDefinition.of(Partners.withNoise(run, 8), 0);
+    TrainingPlan seeded = TrainingPlan.of(Partners.withNoise(run, 8), 0);
     run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
     assertThat(refusal(run))
         .startsWith("CONSENT")

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,7 +10,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.planner.Facts;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,7 +70,7 @@ class LocalDataSourceTest {
     return said.stream().filter(Diagnostic::isWarning).map(Diagnostic::text).toList();
   }
 
-  private RunDefinition run(LocalDataSource data, String... settings) {
+  private TrainingPlan run(LocalDataSource data, String... settings) {
     Facts facts = Clinic.COALITION.with(new Facts.Data(data.newest(), data.newest().spec()));
     return clinic.define("run", RunPlanner.plan(Clinic.given(settings), facts).definition());
   }
@@ -118,7 +119,7 @@ class LocalDataSourceTest {
   void noRunGetsRowsThatAreKnownToBeErased() throws IOException {
     export(STAYS, 200, LocalDataSourceTest::stay);
     LocalDataSource data = start();
-    RunDefinition run = run(data, "privacy.epsilon=3");
+    TrainingPlan run = run(data, "privacy.epsilon=3");
     assertThat(data.discard("It holds erased rows.")).isTrue();
     assertThat(data.readNow()).isFalse();
     assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("erased rows");
@@ -198,7 +199,7 @@ class LocalDataSourceTest {
 
     clinic.options("window: 8\npeople: none" + (machines < 10 ? "\ntogether: machine" : ""));
     LocalDataSource data = start();
-    RunDefinition run = run(data);
+    TrainingPlan run = run(data);
     home.noteDeclaration(true);
     assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
     home.remember(PartnerHome.NO_PEOPLE, true);

@@ -1,10 +1,11 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.consent.RunConsent.Concern;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Partner;
 import io.coppice.testing.Definitions;
@@ -59,7 +60,7 @@ class OlderDirectoryTest {
         .containsExactly(Concern.NO_NOISE, Concern.FRESH_START);
   }
 
-  private static List<Concern> concerns(Clinic clinic, RunDefinition run) {
+  private static List<Concern> concerns(Clinic clinic, TrainingPlan run) {
     ConsentDecision decision = clinic.decide(run);
     ConsentState state = clinic.consent().state();
     List<Concern> concerns = state.runs().concerns(run, state.terms());
@@ -93,8 +94,8 @@ class OlderDirectoryTest {
   void aWithdrawnPreprocessingStaysRefusedUnderItsNewId() throws IOException {
     var stored =
         ConsentStore.preprocessing(home).entries().get(TRAINING).preprocessing().orElseThrow();
-    RunDefinition run =
-        RunDefinition.of(
+    TrainingPlan run =
+        TrainingPlan.of(
             Definitions.run("again")
                 .setArchitecture(new Architecture("mlp", stored.input(), 2))
                 .setData(LogData.write(stored.data()))

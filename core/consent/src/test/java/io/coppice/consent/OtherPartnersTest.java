@@ -1,9 +1,10 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -62,13 +63,13 @@ class OtherPartnersTest {
         .collect(Collectors.toSet());
   }
 
-  private RunDefinition run(String names, boolean hasDifferentialPrivacy) {
+  private TrainingPlan run(String names, boolean hasDifferentialPrivacy) {
     TrainingRun run =
         new Partners("a", "b", "c").makePrivate(Definitions.run("r"), new TreeMap<>()).build();
     run.getTraining().setLearningRateDecay(1);
     run.getPrivacy()
         .setPartners(set(names).stream().sorted(Comparator.comparing(Partner::getName)).toList());
-    return RunDefinition.of(hasDifferentialPrivacy ? Partners.withNoise(run, 8) : run, 0);
+    return TrainingPlan.of(hasDifferentialPrivacy ? Partners.withNoise(run, 8) : run, 0);
   }
 
   private static String outcome(ConsentDecision decision) {
@@ -92,11 +93,11 @@ class OtherPartnersTest {
     assertThat(outcome(owner.decideStart(null, run(names, true)))).isEqualTo(noisy);
   }
 
-  private RunDefinition keptBy(String keepers, String names, int quorum, boolean hasNoise) {
+  private TrainingPlan keptBy(String keepers, String names, int quorum, boolean hasNoise) {
     TrainingRun run = run(names, hasNoise).definition();
     run.getPrivacy().setKeepers(List.of(keepers.split(" ")));
     run.getPrivacy().setQuorum(quorum);
-    return RunDefinition.of(run, 0);
+    return TrainingPlan.of(run, 0);
   }
 
   @ParameterizedTest
@@ -124,7 +125,7 @@ class OtherPartnersTest {
   @Test
   void modelWithoutTheOwnKeeperNeedsTheOwnersYes() {
     owner.remember(PartnerSets.Word.YES, set("a b c d"));
-    RunDefinition forged = keptBy("b c", "a b c d", 4, false);
+    TrainingPlan forged = keptBy("b c", "a b c d", 4, false);
     assertThat(owner.hasAgreedTo(forged)).isFalse();
 
     owner.remember(PartnerSets.Word.RELY, set("b c"));
@@ -135,7 +136,7 @@ class OtherPartnersTest {
   @Test
   void relianceEndsWithAKeepersKey() throws InterruptedException {
     owner.remember(PartnerSets.Word.RELY, set("b c"));
-    RunDefinition begun = keptBy("b c", "a b c d", 4, true);
+    TrainingPlan begun = keptBy("b c", "a b c d", 4, true);
     KeeperKeys keys = new KeeperKeys(ByteBuffer.allocate(4), null, null);
     RunFacts update = new RunFacts.Update(0, Map.of("b", keys, "c", keys));
     assertThat(outcome(owner.decide(begun, update))).isEqualTo("yes");
@@ -193,8 +194,8 @@ class OtherPartnersTest {
 
   @Test
   void stolenKeysCannotForgeAnEarlierRun() {
-    RunDefinition earlier = keptBy("c d", "b c d", 3, false);
-    RunDefinition seeded = keptBy("a b", "a b e", 3, false);
+    TrainingPlan earlier = keptBy("c d", "b c d", 3, false);
+    TrainingPlan seeded = keptBy("a b", "a b e", 3, false);
     TrainingRun next = seeded.definition();
     next.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
     next.getModel().setFrom(new EarlierRound("earlier", 0, ByteBuffer.allocate(32)));
@@ -204,8 +205,8 @@ class OtherPartnersTest {
     owner.remember(PartnerSets.Word.YES, set("a b e"));
 
     owner.remember(PartnerSets.Word.GONE, set("c"));
-    assertThat(outcome(owner.decide(RunDefinition.of(next, 0), verified))).isEqualTo("yes");
+    assertThat(outcome(owner.decide(TrainingPlan.of(next, 0), verified))).isEqualTo("yes");
     owner.remember(PartnerSets.Word.GONE, set("d"));
-    assertThat(outcome(owner.decide(RunDefinition.of(next, 0), verified))).isEqualTo("CONSENT");
+    assertThat(outcome(owner.decide(TrainingPlan.of(next, 0), verified))).isEqualTo("CONSENT");
   }
 }

@@ -3,7 +3,7 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;

@@ -1,17 +1,18 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
@@ -58,7 +59,7 @@ class PersonBudgetsTest {
   }
 
   /** The people who add something to a run's sums. */
-  private Set<Integer> used(RunDefinition run, String... ended) {
+  private Set<Integer> used(TrainingPlan run, String... ended) {
     clinic.decide(run, ended).enforce();
     AgentData own =
         clinic
@@ -79,13 +80,13 @@ class PersonBudgetsTest {
         .collect(Collectors.toSet());
   }
 
-  private ConsentDecision send(RunDefinition run, int round, int keeperKey) {
+  private ConsentDecision send(TrainingPlan run, int round, int keeperKey) {
     KeeperKeys key = new KeeperKeys(ByteBuffer.allocate(4).putInt(0, keeperKey), null, null);
     var keepers = run.keepers().stream().collect(Collectors.toMap(name -> name, _ -> key));
     return clinic.consent().decide(run, new RunFacts.Update(round, keepers));
   }
 
-  private Set<Integer> train(RunDefinition run) {
+  private Set<Integer> train(TrainingPlan run) {
     Set<Integer> people = used(run);
     send(run, 0, 1).enforce();
     assertThat(used(run)).as("after a restart").isEqualTo(people);
@@ -120,7 +121,7 @@ class PersonBudgetsTest {
     assertThat(counted(clinic.histograms("thirty", QUARTER))).isEqualTo(30);
   }
 
-  private long counted(RunDefinition run) throws InterruptedException {
+  private long counted(TrainingPlan run) throws InterruptedException {
     clinic.decide(run).enforce();
     AgentData own =
         clinic.data().samplesFor(run).choosing(all -> clinic.consent().withinBudgets(run, all));
@@ -134,7 +135,7 @@ class PersonBudgetsTest {
           }
 
           @Override
-          public <V> V train(RunDefinition trained, Function<LocalTrainer, V> work) {
+          public <V> V train(TrainingPlan trained, Function<LocalTrainer, V> work) {
             throw new AssertionError("histograms need no trainer");
           }
         };
@@ -151,7 +152,7 @@ class PersonBudgetsTest {
   void oneQuestionCoversHistogramsAndTheirTraining() throws IOException {
     clinic.options("");
     train(clinic.run("first", "privacy.epsilon=7.5"));
-    RunDefinition histograms = clinic.histograms("second-statistics", QUARTER);
+    TrainingPlan histograms = clinic.histograms("second-statistics", QUARTER);
     assertThat(clinic.decide(histograms)).isInstanceOf(ConsentDecision.Ask.class);
     clinic.home.rememberLimit(
         clinic.consent().state().runs().neededLimit(histograms).orElseThrow());
@@ -190,7 +191,7 @@ class PersonBudgetsTest {
     try (Stream<Path> files = Files.list(clinic.home.directory())) {
       Files.delete(files.filter(file -> file.toString().contains(".people")).findAny().get());
     }
-    RunDefinition more = clinic.run("more", QUARTER);
+    TrainingPlan more = clinic.run("more", QUARTER);
     assertThat(used(more)).isEmpty();
     clinic.options("");
     assertThat(used(more)).isEmpty();
@@ -199,14 +200,14 @@ class PersonBudgetsTest {
 
   @Test
   void anOperatorCanNeitherReplayARunNorContinueAnEndedOne() throws IOException {
-    RunDefinition first = clinic.run("first", "privacy.epsilon=8");
+    TrainingPlan first = clinic.run("first", "privacy.epsilon=8");
     train(first);
     export(IntStream.range(0, 300), 0);
-    RunDefinition second = clinic.run("second", "privacy.epsilon=8");
+    TrainingPlan second = clinic.run("second", "privacy.epsilon=8");
     assertThat(used(second)).hasSize(100);
     assertThat(send(first, 0, 2).objection()).as("other keys of the keepers").isPresent();
 
-    RunDefinition third = clinic.run("third", "privacy.epsilon=8");
+    TrainingPlan third = clinic.run("third", "privacy.epsilon=8");
     assertThat(used(third)).as("two runs at once").isEmpty();
     assertThat(used(third, "second")).as("an unused run is refunded").hasSize(100);
     assertThat(send(second, 0, 1).objection()).isPresent();

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.random.SplitMix64;
@@ -10,7 +11,7 @@ import io.coppice.data.ImageFit;
 import io.coppice.data.ImageFormat;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.table.SchemaDifference;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
@@ -19,8 +20,8 @@ import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;
@@ -134,11 +135,11 @@ class PreprocessingConsentTest {
     assertThat(said).anyMatch(line -> line.matches("Warning: Run .*leakage.*just dose.*"));
   }
 
-  private RunDefinition run(String data, String privacy) throws IOException {
+  private TrainingPlan run(String data, String privacy) throws IOException {
     Path file =
         Files.writeString(
             directory.resolve("run.yaml"), "model: {network: logistic}\ndata: " + data);
-    return RunDefinition.of(
+    return TrainingPlan.of(
         LocalPartners.join(
                 new Overrides().file(file).set(privacy).set("agents.expected=3"), _ -> KEY)
             .complete()
@@ -146,12 +147,12 @@ class PreprocessingConsentTest {
         0);
   }
 
-  private RunDefinition run(String data) throws IOException {
+  private TrainingPlan run(String data) throws IOException {
     return run(data, "privacy=true");
   }
 
   private static ConsentDecision decide(
-      Site site, RunDefinition run, Optional<RunDefinition> statistics) {
+      Site site, TrainingPlan run, Optional<TrainingPlan> statistics) {
     return site.consent.decide(
         run,
         new RunFacts.Data(
@@ -163,7 +164,7 @@ class PreprocessingConsentTest {
             LocalDate.EPOCH));
   }
 
-  private Dataset samples(Site site, RunDefinition run) {
+  private Dataset samples(Site site, TrainingPlan run) {
     decide(site, run, Optional.empty()).enforce();
     return site.data.samplesFor(run).preprocess(run).train();
   }
@@ -171,7 +172,7 @@ class PreprocessingConsentTest {
   @Test
   void aColumnThatWasJustHiddenIsNotTakenFromTheEarlierData() throws Exception {
     Site site = partner("north", rows(100, 40));
-    RunDefinition run =
+    TrainingPlan run =
         run(
             "{label: label, classes: [ill, well], columns: [{kind: category, name: work, values: [clerk, nurse]}]}");
     Files.writeString(directory.resolve("data.yaml"), "ignore: [work]");
@@ -179,7 +180,7 @@ class PreprocessingConsentTest {
     assertThat(site.data.samplesFor(run).train().features()).doesNotContain("work");
   }
 
-  private String answer(Site data, RunDefinition run) {
+  private String answer(Site data, TrainingPlan run) {
     try {
       samples(data, run);
       return "joins";
@@ -206,7 +207,7 @@ class PreprocessingConsentTest {
     assertThat(answer(partner("a", rows(100, 30)), run(USUAL))).isEqualTo("joins");
     assertThat(said).contains("  label       label (ill, well)", "  not read    patient_id");
     Site restarted = partner("a", rows(100, 30));
-    RunDefinition other = run(USUAL.replace(before, after));
+    TrainingPlan other = run(USUAL.replace(before, after));
 
     assertThat(answer(restarted, other)).isEqualTo("UNANSWERED");
     assertThat(restarted.consent.state().preprocessing().changes(other))
@@ -254,14 +255,14 @@ class PreprocessingConsentTest {
   void evenAfterAYesTheLimitTellsNoShare() throws IOException {
     Site data = partner("a", rows(125, 31));
     for (String limit : List.of("0.247", "0.249")) {
-      RunDefinition run = run(USUAL.replace("[ill, well]", "[nobody, well], left-out: " + limit));
+      TrainingPlan run = run(USUAL.replace("[ill, well]", "[nobody, well], left-out: " + limit));
       new ConsentPolicy(home("a")).remember(run, true);
       assertThat(answer(data, run)).isEqualTo("joins");
     }
   }
 
-  private RunDefinition statistics() throws IOException {
-    return RunDefinition.of(
+  private TrainingPlan statistics() throws IOException {
+    return TrainingPlan.of(
         RunPlanner.statistics(
                 LocalPartners.join(new Overrides(), _ -> KEY),
                 Facts.of(Purpose.OPERATOR),
@@ -390,7 +391,7 @@ class PreprocessingConsentTest {
     return more;
   }
 
-  private static long[] sum(RunDefinition run, Dataset data) {
+  private static long[] sum(TrainingPlan run, Dataset data) {
     return ClippedGradientSum.of(
             new LocalTrainer(run.architecture(), run.loss(), 1),
             data,
@@ -414,7 +415,7 @@ class PreprocessingConsentTest {
       Site without = partner("without" + seed, rows);
       Site with = partner("with" + seed, withOneMorePerson(rows, random));
       String definition = randomDefinition(random);
-      RunDefinition run = run(definition, "privacy.epsilon=1");
+      TrainingPlan run = run(definition, "privacy.epsilon=1");
       String what = "seed " + seed + ": " + definition;
       assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
       answers.add(answer(with, run));
@@ -488,7 +489,7 @@ class PreprocessingConsentTest {
   @CsvSource({"command", "one file", "first answer"})
   void aWithdrawalCoversAllThatWasAgreed(String way) throws IOException {
     Site site = partner("a", rows(100, 30));
-    RunDefinition begun = run(withMean(51), "privacy.epsilon=1");
+    TrainingPlan begun = run(withMean(51), "privacy.epsilon=1");
     assertThat(List.of(answer(site, run(USUAL)), answer(site, begun))).containsOnly("joins");
     Path file = home("a").file(PreprocessingConsent.file(run(USUAL)));
     switch (way) {
@@ -497,7 +498,7 @@ class PreprocessingConsentTest {
       default -> home("a").remember(PartnerHome.CONSENT, false);
     }
 
-    for (RunDefinition run : List.of(run(USUAL), begun, run(withMean(52), "privacy.epsilon=1"))) {
+    for (TrainingPlan run : List.of(run(USUAL), begun, run(withMean(52), "privacy.epsilon=1"))) {
       assertThat(answer(site, run)).isEqualTo("CONSENT");
     }
     assertThat(site.consent.decide(begun, new RunFacts.Update(0, Map.of())).objection())

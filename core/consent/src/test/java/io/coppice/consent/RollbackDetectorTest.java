@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.Place;
-import io.coppice.run.log.RecordSource;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.RecordSource;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.consent.RunConsent.Concern.BUDGET;
 import static io.coppice.consent.RunConsent.Concern.BURST;
 import static io.coppice.consent.RunConsent.Concern.FRESH_START;
@@ -11,8 +12,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
@@ -40,7 +41,7 @@ class RunConsentTest {
   }
 
   /** None if the agent takes part. A second terminal must find the same question. */
-  private List<RunConsent.Concern> question(RunDefinition run) {
+  private List<RunConsent.Concern> question(TrainingPlan run) {
     ConsentDecision decision = clinic.decide(run);
     ConsentState state = clinic.consent().state();
     List<RunConsent.Concern> concerns = state.runs().concerns(run, state.terms());
@@ -51,14 +52,14 @@ class RunConsentTest {
     return concerns;
   }
 
-  private void agree(RunDefinition run) {
+  private void agree(TrainingPlan run) {
     clinic.consent().rememberRun(run, true);
     assertThat(question(run)).isEmpty();
   }
 
   @Test
   void aTableNeedsNoiseUntilItsOwnerSaysOtherwise() {
-    RunDefinition bare = clinic.run("bare");
+    TrainingPlan bare = clinic.run("bare");
     assertThat(clinic.home.noise()).isEqualTo(NoiseTerms.Need.UNANSWERED);
     assertThat(question(bare)).containsExactly(NO_NOISE);
     assertThat(clinic.consent().hasAgreedTo(bare)).isFalse();
@@ -97,7 +98,7 @@ class RunConsentTest {
   void onlyTheDefaultsNeedNoQuestion(String text) {
     clinic.home.rememberNoise(false);
     String[] settings = text.split(" ");
-    RunDefinition probe = clinic.run("probe", settings);
+    TrainingPlan probe = clinic.run("probe", settings);
     assertThat(question(probe)).containsExactly(SETTINGS);
     assertThat(clinic.consent().state().runs().unusualSettings(probe))
         .contains(settings[0].replace('=', ' '));
@@ -112,7 +113,7 @@ class RunConsentTest {
   @Test
   void aYesCoversOneFreshStartAndItsSeries() {
     clinic.home.rememberNoise(false);
-    RunDefinition first = clinic.run("first", "rounds=20");
+    TrainingPlan first = clinic.run("first", "rounds=20");
     assertThat(question(first)).containsExactly(SETTINGS);
     agree(first);
     assertThat(question(clinic.next("second", first))).isEmpty();
@@ -125,10 +126,10 @@ class RunConsentTest {
   @Test
   void theOperatorsWeightsNeedAYesOrTrust() {
     clinic.home.rememberNoise(false);
-    RunDefinition seeded = clinic.run("own");
+    TrainingPlan seeded = clinic.run("own");
     TrainingRun crafted = TrainingRun.newBuilder(seeded.definition()).build();
     crafted.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
-    RunDefinition own = RunDefinition.of(crafted, 0);
+    TrainingPlan own = TrainingPlan.of(crafted, 0);
     assertThat(question(own)).contains(WEIGHTS);
     clinic.home.rememberTrust(true);
     assertThat(question(own)).isEmpty();
@@ -139,7 +140,7 @@ class RunConsentTest {
   @Test
   void theOperatorsWeightsDoNotSlipInThroughTheRunOfOthers() {
     clinic.home.rememberNoise(false);
-    RunDefinition second = clinic.next("second", clinic.run("of-others"));
+    TrainingPlan second = clinic.next("second", clinic.run("of-others"));
     clinic.operatorSeries = List.of("of-others");
     assertThat(question(second)).containsExactly(WEIGHTS);
     agree(second);
@@ -150,14 +151,14 @@ class RunConsentTest {
   @Test
   void aWeeklySeriesNeedsNoQuestionButABurstDoes() throws IOException {
     clinic.home.rememberNoise(false);
-    RunDefinition run = clinic.run("week-0");
+    TrainingPlan run = clinic.run("week-0");
     for (int week = 1; week < 6; week++) {
       assertThat(question(run)).isEmpty();
       clinic.today = clinic.today.plusWeeks(1);
       run = clinic.next("week-" + week, run);
     }
     assertThat(question(run)).isEmpty();
-    RunDefinition burst = clinic.next("burst", run);
+    TrainingPlan burst = clinic.next("burst", run);
     assertThat(question(burst)).containsExactly(BURST);
     clinic.export(IntStream.range(0, 249), 0);
     assertThat(question(burst)).containsExactly(BURST);
@@ -169,14 +170,14 @@ class RunConsentTest {
   @Test
   void anExceptionForStatisticsCoversOneTrainingWithTheDefaults() {
     StatisticsQuery query = new StatisticsQuery(clinic.run("any").dataSpec().withoutRamps());
-    RunDefinition statistics =
+    TrainingPlan statistics =
         clinic.define(
             "a-statistics",
             RunPlanner.statistics(Clinic.given(), Clinic.COALITION, query).definition());
     assertThat(question(statistics)).containsExactly(NO_NOISE);
     agree(statistics);
     assertThat(question(clinic.run("probe", "training.batch=5000"))).containsExactly(SETTINGS);
-    RunDefinition first = clinic.run("a");
+    TrainingPlan first = clinic.run("a");
     assertThat(question(first)).isEmpty();
     assertThat(question(clinic.run("b"))).containsExactly(NO_NOISE, FRESH_START);
     assertThat(question(clinic.next("a-2", first))).containsExactly(NO_NOISE);
@@ -186,7 +187,7 @@ class RunConsentTest {
   @Test
   void aRunBeyondTheBudgetAsksForTheLimitThatItNeeds() {
     assertThat(question(clinic.run("first", "privacy.epsilon=8"))).isEmpty();
-    RunDefinition second = clinic.run("second", "privacy.epsilon=8");
+    TrainingPlan second = clinic.run("second", "privacy.epsilon=8");
     assertThat(question(second)).containsExactly(BUDGET);
     assertThat(clinic.consent().state().runs().neededLimit(second)).contains("12.3");
     clinic.consent().rememberRun(second, false);
@@ -204,17 +205,17 @@ class RunConsentTest {
         .hasMessageContaining("recipes.json is damaged");
   }
 
-  private RunDefinition noisy(String id, Consumer<TrainingRun> change) {
+  private TrainingPlan noisy(String id, Consumer<TrainingRun> change) {
     TrainingRun run = TrainingRun.newBuilder(clinic.run(id, NOISE).definition()).build();
     change.accept(run);
-    return RunDefinition.of(run, 0);
+    return TrainingPlan.of(run, 0);
   }
 
   /** Crafted weights can compute with subnormal floats, and so slowly, for one chosen person. */
   @Test
   void noiseDoesNotCoverTheOperatorsWeights() {
-    RunDefinition seeded = clinic.run("seeded", NOISE);
-    RunDefinition slow =
+    TrainingPlan seeded = clinic.run("seeded", NOISE);
+    TrainingPlan slow =
         noisy(
             "slow",
             run ->
@@ -231,7 +232,7 @@ class RunConsentTest {
   @Test
   void aYesToAnUnusualNetworkCoversNeitherTheBudgetNorARunWithoutNoise() {
     clinic.home.rememberLimit("0.5");
-    RunDefinition wide = clinic.run("wide", NOISE, "model.network=mlp");
+    TrainingPlan wide = clinic.run("wide", NOISE, "model.network=mlp");
     assertThat(question(wide)).containsExactly(SETTINGS);
     clinic.consent().rememberRun(wide, true);
     assertThat(question(wide)).containsExactly(BUDGET);
@@ -266,7 +267,7 @@ class RunConsentTest {
 
   @Test
   void aVerifiedLinkDoesNotCoverStepsThatLetWeightsDecayToNothing() {
-    RunDefinition first = clinic.run("first", NOISE);
+    TrainingPlan first = clinic.run("first", NOISE);
     String decay = "training.weight-decay=1";
     String rate = "training.server-learning-rate=";
 
@@ -277,7 +278,7 @@ class RunConsentTest {
 
   @Test
   void withNoiseOnlyAVerifiedLinkToAnAgreedRunSparesTheQuestion() {
-    RunDefinition next = clinic.next("next", clinic.run("wide", NOISE, "model.network=mlp"));
+    TrainingPlan next = clinic.next("next", clinic.run("wide", NOISE, "model.network=mlp"));
     clinic.ancestry = RunFacts.Ancestry.UNVERIFIED;
     assertThat(question(next)).containsExactly(SETTINGS, WEIGHTS);
     clinic.ancestry = RunFacts.Ancestry.PUBLIC;

@@ -1,11 +1,12 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.data.Dataset;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -33,7 +34,7 @@ class ValidationAttacksTest {
 
   private AgentData prepare(IntStream people, String... settings) throws IOException {
     clinic.export(people, 0);
-    RunDefinition run = clinic.run("any", settings);
+    TrainingPlan run = clinic.run("any", settings);
     return clinic.data().samplesFor(run).preprocess(run);
   }
 

@@ -1,8 +1,9 @@
 package io.coppice.consent;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -16,8 +17,8 @@ class VerifiedLinksTest {
   private static final VerifiedLinks.Check GAP = () -> VerifiedLinks.Verdict.GAP;
 
   private Clinic clinic;
-  private RunDefinition first;
-  private RunDefinition second;
+  private TrainingPlan first;
+  private TrainingPlan second;
 
   @BeforeEach
   void define(@TempDir Path directory) throws IOException {

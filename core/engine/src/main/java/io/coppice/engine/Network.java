@@ -4,8 +4,8 @@ import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.kernels.Kernels;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.LayerStack;
 import java.util.List;
 import java.util.function.Supplier;

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.MAX_PARAMETERS;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SHARE;
@@ -14,7 +15,7 @@ import io.coppice.pruning.Units;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -36,7 +37,7 @@ final class BudgetDefaults {
     draft.forget(SHARE);
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     try {
-      Architecture network = RunDefinition.architecture(run);
+      Architecture network = TrainingPlan.architecture(run);
       if (run.getMaxSize() != null && !fitsByWidth(draft)) {
         long room = Math.max(0, run.getMaxSize() - overhead(run, network));
         run.getPruning().setMaxParameters(room / Float.BYTES);
@@ -110,7 +111,7 @@ final class BudgetDefaults {
           "%s needs a network whose layers Coppice knows: a built-in one, or an ONNX file.",
           budget.options());
     }
-    Architecture network = RunDefinition.architecture(run);
+    Architecture network = TrainingPlan.architecture(run);
     boolean shrinks = fitsByWidth(draft) || policy.equals(UnitPruning.NAME);
     LayerStack least;
     if (policy.equals(Surgeon.NAME)) {

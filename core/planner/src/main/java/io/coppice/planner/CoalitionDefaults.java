@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.DEADLINE;
 import static io.coppice.run.settings.Settings.KEEPERS;
@@ -10,8 +12,8 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ShardKind;
@@ -47,10 +49,10 @@ final class CoalitionDefaults {
       return;
     }
     String missing = String.join(", ", members.missing());
-    if (members.partners().size() < Settings.MIN_PARTNERS) {
+    if (members.partners().size() < DefinitionRules.MIN_PARTNERS) {
       throw UserError.notYet(
           "A private run needs %d partners, and %d have joined: %s.",
-          Settings.MIN_PARTNERS,
+          DefinitionRules.MIN_PARTNERS,
           members.partners().size(),
           missing.isEmpty() ? "invite more" : "wait for " + missing);
     }
@@ -76,7 +78,7 @@ final class CoalitionDefaults {
     draft.choose(KEEPERS, keepers(draft), "each round waits for every keeper");
     draft.choose(
         PARTNER_QUORUM,
-        hasNoise ? Math.max(Settings.MIN_PARTNERS, Math.ceilDiv(all, 2)) : all,
+        hasNoise ? Math.max(DefinitionRules.MIN_PARTNERS, Math.ceilDiv(all, 2)) : all,
         hasNoise ? "half of the partners" : "all partners, because there is no noise");
     int quorum = draft.get(PARTNER_QUORUM).orElseThrow();
     if (!hasNoise && quorum != all) {
@@ -111,13 +113,13 @@ final class CoalitionDefaults {
 
   /** A series keeps its keepers, because owners have agreed to them. */
   private static List<String> defaultKeepers(
-      List<String> partners, Optional<RunDefinition> earlier) {
+      List<String> partners, Optional<TrainingPlan> earlier) {
     return earlier
         .filter(run -> run.keepers().size() < run.partners().size())
         .map(run -> partners.stream().filter(run.keepers()::contains).toList())
-        .filter(staying -> staying.size() >= DefinitionValidator.MIN_KEEPERS)
+        .filter(staying -> staying.size() >= DefinitionRules.MIN_KEEPERS)
         .orElse(
-            partners.size() > DefinitionValidator.MAX_KEEPERS
+            partners.size() > DefinitionRules.MAX_KEEPERS
                 ? partners.subList(0, DEFAULT_KEEPERS)
                 : partners);
   }
@@ -132,7 +134,7 @@ final class CoalitionDefaults {
         || draft.ofAlgorithm(DEADLINE).isPresent()) {
       return;
     }
-    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).build(), 0);
+    TrainingPlan run = TrainingPlan.of(new DefinitionBuilder(draft).build(), 0);
     long bytes =
         2 * bytes(run, ShardKind.DELTA)
             + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
@@ -147,7 +149,7 @@ final class CoalitionDefaults {
     }
   }
 
-  private static long bytes(RunDefinition run, ShardKind kind) {
+  private static long bytes(TrainingPlan run, ShardKind kind) {
     return LogTensors.encoding(run.encoding(kind)).bytes(run.layout().size());
   }
 }

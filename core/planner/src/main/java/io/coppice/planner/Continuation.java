@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.AGENT_QUORUM;
@@ -44,10 +45,10 @@ import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.DeviceBudget;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
@@ -250,7 +251,7 @@ public final class Continuation {
     }
   }
 
-  private static void inheritSettings(RunDraft draft, RunDefinition earlier) {
+  private static void inheritSettings(RunDraft draft, TrainingPlan earlier) {
     TrainingRun run = earlier.definition();
     checkArgument(
         !earlier.algorithm().solvesHead() || !draft.given().has(ALGORITHM) || draft.solves(),
@@ -295,7 +296,7 @@ public final class Continuation {
         dropped.add(ALGORITHM);
       }
     }
-    if (RunDefinition.validatesEachRound(run) && !TableDefaults.continues(draft)) {
+    if (TrainingPlan.validatesEachRound(run) && !TableDefaults.continues(draft)) {
       dropped.add(ALGORITHM);
     }
     if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
@@ -324,7 +325,7 @@ public final class Continuation {
    * @param next the first round that the run has not closed
    * @param notes is told if pruning cannot continue
    */
-  public static Overrides rest(RunDefinition run, int next, Consumer<Diagnostic> notes) {
+  public static Overrides rest(TrainingPlan run, int next, Consumer<Diagnostic> notes) {
     TrainingRun definition = run.definition();
     int rounds = definition.getRounds() - next;
     Overrides rest =
@@ -361,7 +362,7 @@ public final class Continuation {
 
   /** The weights are still zeros. */
   private static void inheritNetwork(RunDraft draft, Facts.Previous previous) {
-    RunDefinition earlier = previous.source();
+    TrainingPlan earlier = previous.source();
     DataSpec old = earlier.dataSpec();
     List<String> classes = draft.given().data("classes").classes();
     if (classes.isEmpty()) {
@@ -402,7 +403,7 @@ public final class Continuation {
    * The cost that the first run of a series has reached. Later ones keep their target: each cut
    * ends a little below it, so the model would shrink forever.
    */
-  private static double targetCost(RunDefinition earlier, Mask mask, int classes) {
+  private static double targetCost(TrainingPlan earlier, Mask mask, int classes) {
     Architecture network = earlier.architecture();
     Architecture wider = ContinuedModel.network(earlier, classes).orElseThrow();
     double full = UnitPruning.cost(network, Mask.full(network.layout()));

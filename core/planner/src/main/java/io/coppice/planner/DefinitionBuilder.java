@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.DataSettings.COLUMNS;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
@@ -18,7 +19,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Architecture;
@@ -72,7 +73,7 @@ record DefinitionBuilder(RunDraft draft) {
           Voucher.fault(run, draft.facts().today()),
           fault -> error(TRUSTED_KEYS, TRUSTED_KEYS + ": " + fault));
     }
-    return TrainingRun.newBuilder(run).build();
+    return TrainingRun.newBuilder(TrainingPlan.withUpdateRules(run)).build();
   }
 
   /** The definition with all settings, unchecked. */

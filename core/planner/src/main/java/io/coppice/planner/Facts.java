@@ -1,12 +1,13 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrustedKey;
@@ -81,8 +82,8 @@ public record Facts(
    * @param classes in the newest data; unknown ones are added, unless the user names all
    */
   public record Previous(
-      RunDefinition latest,
-      RunDefinition source,
+      TrainingPlan latest,
+      TrainingPlan source,
       EarlierRound link,
       Mask mask,
       List<String> classes) {

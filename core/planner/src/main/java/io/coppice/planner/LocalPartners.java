@@ -5,7 +5,7 @@ import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.PARTNERS;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;

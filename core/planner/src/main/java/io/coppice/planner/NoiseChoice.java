@@ -1,8 +1,8 @@
 package io.coppice.planner;
 
-import static io.coppice.run.privacy.GaussianAccountant.DELTA;
-import static io.coppice.run.privacy.GaussianAccountant.epsilon;
-import static io.coppice.run.privacy.GaussianAccountant.muSquared;
+import static io.coppice.protocol.privacy.GaussianAccountant.DELTA;
+import static io.coppice.protocol.privacy.GaussianAccountant.epsilon;
+import static io.coppice.protocol.privacy.GaussianAccountant.muSquared;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
@@ -12,9 +12,9 @@ import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Notation;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.protocol.relay.NoiseTerms.Need;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
@@ -22,10 +23,10 @@ import io.coppice.data.statistics.TableHistograms;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.Optional;
@@ -121,9 +122,9 @@ public final class NoiseDefaults {
     if (!draft.hasDifferentialPrivacy()) {
       return;
     }
-    RunDefinition run = RunDefinition.of(new DefinitionBuilder(draft).build(), 0);
-    Optional<RunDefinition> earlier = draft.facts().previous().map(Facts.Previous::source);
-    boolean mayValidate = earlier.map(RunDefinition::holdsOut).orElse(true);
+    TrainingPlan run = TrainingPlan.of(new DefinitionBuilder(draft).build(), 0);
+    Optional<TrainingPlan> earlier = draft.facts().previous().map(Facts.Previous::source);
+    boolean mayValidate = earlier.map(TrainingPlan::holdsOut).orElse(true);
     if (run.holdsOut() && !mayValidate) {
       throw UserError.badInput(
           "Run %s has trained on all rows, so none can validate its model; leave %s out, or start without --from.",
@@ -166,7 +167,7 @@ public final class NoiseDefaults {
    * Defaults for a run with noise that continues an earlier one. Budgets may leave only few people,
    * so its steps are so small that a sum of pure noise does little harm.
    */
-  static void continuing(RunDraft draft, RunDefinition earlier) {
+  static void continuing(RunDraft draft, TrainingPlan earlier) {
     TrainingRun run = earlier.definition();
     boolean wasTable = areIn(run);
     boolean isTable =

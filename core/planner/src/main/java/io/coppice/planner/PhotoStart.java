@@ -7,7 +7,7 @@ import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;

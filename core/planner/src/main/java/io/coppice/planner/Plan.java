@@ -1,10 +1,11 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.EPSILON;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.run.Algorithm;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.model.InitialModel;
 import io.coppice.schemas.CheckpointShard;
@@ -59,7 +60,7 @@ public record Plan(
     Optional<float[]> initial = parameters.get();
     return partitions ->
         initial
-            .map(values -> InitialModel.toLog(RunDefinition.of(run, 0), values, partitions))
+            .map(values -> InitialModel.toLog(TrainingPlan.of(run, 0), values, partitions))
             .orElse(List.of());
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.HALF_LIFE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
@@ -16,8 +17,8 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.run.Choice;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
@@ -102,7 +103,7 @@ final class PruningDefaults {
    */
   static List<Choice<?>> of(TrainingRun run) {
     if (DeviceBudget.of(run).isSet() && ImportedNetwork.hasLayers(run)) {
-      return withinBudget(run, RunDefinition.architecture(run).stack());
+      return withinBudget(run, TrainingPlan.architecture(run).stack());
     }
     if (Settings.isTiny(run)) {
       return none("the network is small already");
@@ -117,7 +118,7 @@ final class PruningDefaults {
     if (!ImportedNetwork.hasLayers(run)) {
       return fallback(run, "cutting units needs the network's layers as an ONNX file");
     }
-    Architecture network = RunDefinition.architecture(run);
+    Architecture network = TrainingPlan.architecture(run);
     return UnitPruning.leastCost(network) > 1 - MIN_SAVING
         ? fallback(run, "the network has hardly any channels or neurons to cut")
         : cut(run, network);
@@ -133,7 +134,7 @@ final class PruningDefaults {
       return none("the network fits the budget");
     }
     Choice<?> policy = new Choice<>(POLICY, UnitPruning.NAME, "the network exceeds the budget");
-    return run.getModel() == null && isCutAtOnce(RunDefinition.architecture(run))
+    return run.getModel() == null && isCutAtOnce(TrainingPlan.architecture(run))
         ? List.of(policy, AT_ONCE)
         : List.of(policy);
   }
@@ -203,7 +204,7 @@ final class PruningDefaults {
   }
 
   /** Says so if PruneFL cannot pay in a run, even if each decision removes all that it may. */
-  static Optional<Diagnostic> tooShort(RunDefinition run) {
+  static Optional<Diagnostic> tooShort(TrainingPlan run) {
     PruningPolicy pruning = run.definition().getPruning();
     if (!pruning.getPolicy().equals(PruneFl.NAME) || run.firstRound() < 0) {
       return Optional.empty();

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LONG_SUMS;
@@ -15,7 +16,7 @@ import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.settings.Settings;
@@ -50,7 +51,7 @@ public final class Recipe {
    *
    * @param run private, and without differential privacy
    */
-  public static Map<String, String> deviations(RunDefinition run) {
+  public static Map<String, String> deviations(TrainingPlan run) {
 
     TrainingRun definition = run.definition();
     List<Choice<?>> chosen = choices(run);
@@ -86,10 +87,10 @@ public final class Recipe {
   }
 
   /** The defaults that replace those of {@link Settings}. A setting may have several. */
-  private static List<Choice<?>> choices(RunDefinition run) {
+  private static List<Choice<?>> choices(TrainingPlan run) {
     TrainingRun definition = run.definition();
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
-    Stream.of("fedavg", RunDefinition.TABLE_ALGORITHM, "solve")
+    Stream.of("fedavg", TrainingPlan.TABLE_ALGORITHM, "solve")
         .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
     if (run.continuesFrom().isPresent() || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
@@ -102,7 +103,7 @@ public final class Recipe {
     return choices;
   }
 
-  private static boolean isDefault(RunDefinition run, Setting<?> setting, List<Choice<?>> choices) {
+  private static boolean isDefault(TrainingPlan run, Setting<?> setting, List<Choice<?>> choices) {
 
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead

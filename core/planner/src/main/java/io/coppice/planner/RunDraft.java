@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.AGENT_QUORUM;
 import static io.coppice.run.settings.Settings.ALGORITHM;
@@ -19,7 +20,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.schemas.ModelDefinition;
@@ -205,9 +206,9 @@ final class RunDraft {
     return algorithm().solvesHead();
   }
 
-  /** See {@link RunDefinition#validatesEachRound}. */
+  /** See {@link TrainingPlan#validatesEachRound}. */
   boolean validatesEachRound() {
-    return algorithm().name().equals(RunDefinition.TABLE_ALGORITHM);
+    return algorithm().name().equals(TrainingPlan.TABLE_ALGORITHM);
   }
 
   boolean continues() {

@@ -1,10 +1,11 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
 import io.coppice.common.user.UserError;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -64,7 +65,7 @@ public final class RunPlanner {
         || facts.histograms().isPresent()
         || given.has(Settings.ROUNDS)
         || draft.hasDifferentialPrivacy()) {
-      PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(draft::tell);
+      PruningDefaults.tooShort(TrainingPlan.of(run, 0)).ifPresent(draft::tell);
     }
     return plan(draft, run);
   }

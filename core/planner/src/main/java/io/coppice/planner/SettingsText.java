@@ -1,8 +1,9 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
@@ -53,7 +54,7 @@ public final class SettingsText {
   }
 
   /** What a run trains and how it prunes, in two sentences; none for a run without a network. */
-  public static List<String> summary(RunDefinition run) {
+  public static List<String> summary(TrainingPlan run) {
     if (!run.algorithm().trainsNetwork()) {
       return List.of();
     }
@@ -140,7 +141,7 @@ public final class SettingsText {
    */
   public static Optional<String> difference(TrainingRun stored, TrainingRun wanted) {
     boolean isSameData =
-        RunDefinition.of(stored, 0).dataSpec().equals(RunDefinition.of(wanted, 0).dataSpec());
+        TrainingPlan.of(stored, 0).dataSpec().equals(TrainingPlan.of(wanted, 0).dataSpec());
     return Settings.ALL.stream()
         .filter(setting -> !isSameData || !setting.isIn("data"))
         .filter(setting -> !isSame(setting.value(stored), setting.value(wanted)))

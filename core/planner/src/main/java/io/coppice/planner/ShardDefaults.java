@@ -1,8 +1,9 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 
 /** Cuts a small network into several shards, so that several aggregators share its sums. */
 final class ShardDefaults {
@@ -27,9 +28,9 @@ final class ShardDefaults {
     if (draft.facts().purpose() != Purpose.OPERATOR || draft.content(SHARD_VALUES).isPresent()) {
       return;
     }
-    RunDefinition run;
+    TrainingPlan run;
     try {
-      run = RunDefinition.of(new DefinitionBuilder(draft).unchecked(), 0);
+      run = TrainingPlan.of(new DefinitionBuilder(draft).unchecked(), 0);
     } catch (IllegalArgumentException _) {
       return; // the validator will say what is wrong with the network
     }

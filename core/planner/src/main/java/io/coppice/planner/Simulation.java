@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.protocol.definition.DefinitionRules;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 
@@ -8,7 +9,7 @@ import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.run.Choice;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;
@@ -74,7 +75,7 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites) {
               sites.size(),
               shares));
     }
-    if (draft.isPrivate() && sites.size() > DefinitionValidator.MAX_KEEPERS) {
+    if (draft.isPrivate() && sites.size() > DefinitionRules.MAX_KEEPERS) {
       // A coalition of these sites has few keepers, even if they share ten agents here.
       draft
           .facts()
@@ -86,13 +87,13 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites) {
                       members.names().subList(0, CoalitionDefaults.DEFAULT_KEEPERS),
                       "as with so many partners"));
     }
-    if (draft.isPrivate() && shares < Settings.MIN_PARTNERS) {
-      draft.derive(AGENTS, Settings.MIN_PARTNERS, "the minimum of a private run");
+    if (draft.isPrivate() && shares < DefinitionRules.MIN_PARTNERS) {
+      draft.derive(AGENTS, DefinitionRules.MIN_PARTNERS, "the minimum of a private run");
       draft.tell(
           Diagnostic.warning(
               "too-few-partners",
               "'coppice run start' would refuse this run, because a private run needs %d partners, not %d. The demo divides the largest share of the data to get them.",
-              Settings.MIN_PARTNERS,
+              DefinitionRules.MIN_PARTNERS,
               shares));
     }
     // With equal weights, two odd rows would count as much as a whole hospital.

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INPUT;
@@ -13,7 +14,7 @@ import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.Algorithm;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
@@ -31,7 +32,7 @@ final class TableDefaults {
     Overrides given = draft.given();
     if (!draft.continues() && isTable(draft) && suit(draft)) {
       draft.choose(
-          ALGORITHM, RunDefinition.TABLE_ALGORITHM, "the partners validate the model of a table");
+          ALGORITHM, TrainingPlan.TABLE_ALGORITHM, "the partners validate the model of a table");
     }
     if (draft.validatesEachRound() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
       draft.propose(draft.proposed().withLinearInputs());
@@ -66,14 +67,14 @@ final class TableDefaults {
     Overrides given = draft.given();
     return !draft.hasDifferentialPrivacy()
         && !given.has(FILE)
-        && given.get(ALGORITHM).stream().allMatch(RunDefinition.TABLE_ALGORITHM::equals)
+        && given.get(ALGORITHM).stream().allMatch(TrainingPlan.TABLE_ALGORITHM::equals)
         && given.get(NETWORK).stream().allMatch(Architecture.TABULAR::equals);
   }
 
   /** Warns if a table gets an algorithm for any network instead of its own. */
   static Optional<Diagnostic> leftRecipe(RunDraft draft) {
     boolean hasNoise = draft.hasDifferentialPrivacy();
-    String own = hasNoise ? TableDpSgd.NAME : RunDefinition.TABLE_ALGORITHM;
+    String own = hasNoise ? TableDpSgd.NAME : TrainingPlan.TABLE_ALGORITHM;
     String general = Algorithm.byDefault(hasNoise).name();
     boolean hadRecipe =
         draft

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.BATCH;
 import static io.coppice.run.settings.Settings.CLASSES;
@@ -25,7 +26,7 @@ import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
@@ -193,7 +194,7 @@ public final class TrainingDefaults {
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     try {
-      return DeviceBudget.of(run).holds(Footprint.of(run, RunDefinition.architecture(run)));
+      return DeviceBudget.of(run).holds(Footprint.of(run, TrainingPlan.architecture(run)));
     } catch (IllegalArgumentException _) {
       return false; // the images are too small for the network
     }
@@ -234,7 +235,7 @@ public final class TrainingDefaults {
    * Whether the planner may choose a run's value for its kind of data. A partner does not know how
    * many rows the others have, so it accepts the choices for all sizes.
    */
-  static boolean mayChoose(RunDefinition run, Setting<?> setting) {
+  static boolean mayChoose(TrainingPlan run, Setting<?> setting) {
     TrainingRun definition = run.definition();
     LocalTraining training = definition.getTraining();
     List<Integer> input = definition.getArchitecture().getInputShape();

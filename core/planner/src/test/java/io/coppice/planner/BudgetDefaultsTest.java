@@ -1,12 +1,14 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Numbers;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
@@ -18,7 +20,7 @@ import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Values;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -62,29 +64,29 @@ class BudgetDefaultsTest {
   @TempDir private Path directory;
 
   /** Settings are separated by spaces, and a budget may also be given as options. */
-  private static RunDefinition define(String settings, Facts facts) {
+  private static TrainingPlan define(String settings, Facts facts) {
     Overrides given =
         settings.contains("algorithm=solve") ? new Overrides() : new Overrides().set("rounds=20");
     Stream.of(settings.replaceAll("--(\\S+) ", "$1=").strip().split(" +")).forEach(given::set);
-    return RunDefinition.of(Plans.define(given, facts.with(LocalPartners.of(3, _ -> KEY))), 0);
+    return TrainingPlan.of(Plans.define(given, facts.with(LocalPartners.of(3, _ -> KEY))), 0);
   }
 
-  private static RunDefinition define(String settings) {
+  private static TrainingPlan define(String settings) {
     return define(settings, Facts.of(Purpose.OPERATOR));
   }
 
-  private static RunDefinition after(RunDefinition earlier, Mask mask, String settings) {
+  private static TrainingPlan after(TrainingPlan earlier, Mask mask, String settings) {
     return define("seed=1 " + settings, Plans.after(earlier, mask, List.of()));
   }
 
-  private float[] noise(RunDefinition run) {
+  private float[] noise(TrainingPlan run) {
     float[] values = new float[run.layout().size()];
     IntStream.range(0, values.length).forEach(i -> values[i] = 0.01f + random.nextFloat());
     return values;
   }
 
   /** The largest mask that a run can end with, after random updates. */
-  private Mask lastMask(RunDefinition run, Mask first) {
+  private Mask lastMask(TrainingPlan run, Mask first) {
     if (run.validatesEachRound()) {
       int widest = run.definition().getPruning().getMaxWidth();
       return UnitMasks.ofWidth(run.architecture().stack(), widest);
@@ -108,7 +110,7 @@ class BudgetDefaultsTest {
   }
 
   /** The mask after the sums of random images. */
-  private Mask surgery(RunDefinition run, Mask first) {
+  private Mask surgery(TrainingPlan run, Mask first) {
     LayerStack stack = run.architecture().stack();
     Shape input = stack.input();
     float[][] pixels = new float[12][];
@@ -127,7 +129,7 @@ class BudgetDefaultsTest {
   }
 
   /** Writes a model with the longest texts that its file can have. */
-  private Footprint exported(RunDefinition run, Mask mask) throws IOException {
+  private Footprint exported(TrainingPlan run, Mask mask) throws IOException {
     float[] weights = noise(run);
     TrainedModel model =
         new TrainedModel(
@@ -149,8 +151,8 @@ class BudgetDefaultsTest {
   }
 
   /** That of a long series, in which every other run has noise. */
-  private static String longestGuarantee(RunDefinition run) {
-    List<RunDefinition> series =
+  private static String longestGuarantee(TrainingPlan run) {
+    List<TrainingPlan> series =
         IntStream.range(0, run.hasDifferentialPrivacy() ? 40 : 0)
             .mapToObj(
                 i -> {
@@ -160,7 +162,7 @@ class BudgetDefaultsTest {
                   one.getPrivacy().setStatisticsEpsilon(1.0);
                   EarlierRound from = new EarlierRound("%064d".formatted(i + 1), 0, null);
                   one.setModel(new ModelDefinition(List.of(), null, from, true));
-                  return new RunDefinition(one, 0, run.network(), null, run.layout());
+                  return new TrainingPlan(one, 0, run.network(), null, run.layout());
                 })
             .toList();
     return series.isEmpty()
@@ -201,14 +203,14 @@ class BudgetDefaultsTest {
         OWN + "cnn_groupnorm_excitation.onnx" + NEW_HEAD
       })
   void aRunIsRefusedOrItsFileFits(String settings) throws IOException {
-    RunDefinition roomy = define(settings + " max-size=1GB");
+    TrainingPlan roomy = define(settings + " max-size=1GB");
     Footprint full = Footprint.of(roomy.definition(), roomy.architecture());
     for (int trial = 0; trial < 6; trial++) {
       DeviceBudget budget =
           new DeviceBudget(
               trial % 3 == 0 ? DeviceBudget.UNLIMITED : shareOf(full.bytes()),
               trial % 3 == 1 ? DeviceBudget.UNLIMITED : shareOf(full.macs()));
-      RunDefinition run;
+      TrainingPlan run;
       try {
         run = define(settings + " " + budget.options());
         assertThat(DeviceBudget.of(run.definition())).isEqualTo(budget);
@@ -241,7 +243,7 @@ class BudgetDefaultsTest {
     "model.network=lenet5 max-size=50kB, lenet5, units"
   })
   void aNetworkThatFitsStaysDenseAndNobodyIsAsked(String settings, String network, String policy) {
-    RunDefinition run = define(settings + " rounds=50");
+    TrainingPlan run = define(settings + " rounds=50");
 
     assertThat(run.architecture().network()).isEqualTo(network);
     assertThat(run.definition().getPruning().getPolicy()).isEqualTo(policy);
@@ -260,7 +262,7 @@ class BudgetDefaultsTest {
 
   @Test
   void ownersAreAskedAboutAShareThatThePlannerWouldNotChoose() {
-    RunDefinition run = define("rounds=50");
+    TrainingPlan run = define("rounds=50");
     assertThat(Recipe.deviations(run)).isEmpty();
 
     run.definition().getPruning().setTargetCost(0.9);
@@ -270,7 +272,7 @@ class BudgetDefaultsTest {
 
   @Test
   void aCutWastesLittleOfTheBudget() throws IOException {
-    RunDefinition run = define("model.network=lenet5 max-size=50kB");
+    TrainingPlan run = define("model.network=lenet5 max-size=50kB");
 
     assertThat(exported(run, lastMask(run, Mask.full(run.layout()))).bytes())
         .isBetween(45_000L, 50_000L);
@@ -278,7 +280,7 @@ class BudgetDefaultsTest {
 
   @Test
   void conv2NeedsNoOtherOptionToLearn() {
-    RunDefinition run = define("model.network=conv2 model.input=[1,8,8] max-size=200kB");
+    TrainingPlan run = define("model.network=conv2 model.input=[1,8,8] max-size=200kB");
 
     assertThat(run.loss()).isEqualTo(Loss.BCE_WITH_LOGITS);
     assertThat(run.learningRate(0)).isEqualTo(0.05);
@@ -293,11 +295,11 @@ class BudgetDefaultsTest {
 
   @Test
   void aSeriesKeepsOrLowersItsBudget() throws IOException {
-    RunDefinition first = define("model.network=lenet5 max-size=50kB");
+    TrainingPlan first = define("model.network=lenet5 max-size=50kB");
     Mask cut = lastMask(first, Mask.full(first.layout()));
 
-    RunDefinition same = after(first, cut, "");
-    RunDefinition lower = after(first, cut, "max-size=20kB");
+    TrainingPlan same = after(first, cut, "");
+    TrainingPlan lower = after(first, cut, "max-size=20kB");
 
     assertThat(same.prunesNothing()).isTrue();
     assertThat(same.definition().getMaxSize()).isEqualTo(50_000);
@@ -318,7 +320,7 @@ class BudgetDefaultsTest {
 
   @Test
   void aSeriesOfTablesNarrowsToALowerBudget() {
-    RunDefinition first = define(TABLE);
+    TrainingPlan first = define(TABLE);
     Mask wide = UnitMasks.ofWidth(first.architecture().stack(), 128);
 
     assertThat(after(first, wide, "max-macs=500").definition().getPruning())

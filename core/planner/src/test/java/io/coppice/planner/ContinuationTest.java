@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,10 +10,10 @@ import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.model.ContinuedModel;
@@ -45,7 +47,7 @@ class ContinuationTest {
 
   private static final EarlierRound FROM = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
 
-  private RunDefinition run;
+  private TrainingPlan run;
   private float[] parameters;
   private Mask mask;
 
@@ -56,7 +58,7 @@ class ContinuationTest {
   }
 
   private TrainingRun first(String settings) {
-    run = RunDefinition.of(draft(settings).complete().build(), 0);
+    run = TrainingPlan.of(draft(settings).complete().build(), 0);
     parameters = new float[run.layout().size()];
     mask = Mask.full(run.layout());
     return run.definition();
@@ -68,7 +70,7 @@ class ContinuationTest {
     next.setModel(
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
     assertThat(DefinitionValidator.fault(next)).isEmpty();
-    run = RunDefinition.of(next, 0);
+    run = TrainingPlan.of(next, 0);
     mask = MaskPolicy.named(next.getPruning().getPolicy()).initialMask(run, parameters);
     return next;
   }
@@ -138,7 +140,7 @@ class ContinuationTest {
             directory.resolve("new.csv"), "age,label\n" + "5,a\n7,b\n9,c\n".repeat(9));
     DataSpec old = table(0, 1, 2);
     run =
-        RunDefinition.of(
+        TrainingPlan.of(
             draft(
                     "model.network=tabular data.label=label data.classes=[a,b] data.columns="
                         + old.toJson().get("columns"))
@@ -174,7 +176,7 @@ class ContinuationTest {
             () ->
                 Plans.define(
                     draft(""),
-                    Plans.after(RunDefinition.of(earlier, 0)).with(LocalPartners.of(0, null))))
+                    Plans.after(TrainingPlan.of(earlier, 0)).with(LocalPartners.of(0, null))))
         .hasMessageContainingAll("needs privacy.partners", "needs agents.trusted-keys");
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,7 +10,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
@@ -73,9 +75,9 @@ class DataDefaultsTest {
         .isEqualTo(StatisticsQuery.ROUNDS);
   }
 
-  private static RunDefinition definition(Overrides draft, Dataset data) {
+  private static TrainingPlan definition(Overrides draft, Dataset data) {
     TrainingRun run = Plans.define(draft, Plans.of(data, data.spec()));
-    return RunDefinition.of(run, 0);
+    return TrainingPlan.of(run, 0);
   }
 
   @Test
@@ -94,7 +96,7 @@ class DataDefaultsTest {
   @Test
   void definitionDescribesTheTable() throws IOException {
     Dataset data = table(40);
-    RunDefinition definition = definition(new Overrides(), data);
+    TrainingPlan definition = definition(new Overrides(), data);
     assertThat(definition.dataSpec()).isEqualTo(data.spec());
     assertThat(definition.preprocess(data).channels()).isEqualTo(4);
   }

@@ -1,13 +1,15 @@
 package io.coppice.planner;
 
-import static io.coppice.run.privacy.GaussianAccountant.muSquared;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
+import static io.coppice.protocol.privacy.GaussianAccountant.muSquared;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.protocol.relay.NoiseTerms.Need;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
 import java.security.KeyPair;
@@ -82,8 +84,8 @@ class NoiseChoiceTest {
         .hasMessageContainingAll(
             "The privacy budget of clinic", "raise its limit", "--epsilon 3.5", "--epsilon none")
         .hasMessageNotContaining("remaining budget");
-    RunDefinition earlier =
-        RunDefinition.of(Plans.define(draft.with(Settings.EPSILON, 2.0), facts(null)), 0);
+    TrainingPlan earlier =
+        TrainingPlan.of(Plans.define(draft.with(Settings.EPSILON, 2.0), facts(null)), 0);
     assertThatThrownBy(
             () ->
                 Plans.define(

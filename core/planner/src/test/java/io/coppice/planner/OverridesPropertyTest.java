@@ -1,10 +1,11 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.coppice.common.user.UserError;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.run.policy.MaskPolicy;
@@ -41,7 +42,7 @@ class OverridesPropertyTest {
     RandomFile file = RandomFile.valid(new Random(seed));
     TrainingRun run = run(file);
     assertThat(DefinitionValidator.problems(run)).isEmpty();
-    RunDefinition definition = RunDefinition.of(run, 0);
+    TrainingPlan definition = TrainingPlan.of(run, 0);
     MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
     policy.check(run);
     assertThat(run.getPruning().getDecisions()).isEqualTo(policy.schedule(run));

@@ -1,21 +1,22 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
@@ -194,7 +195,7 @@ class OverridesTest {
 
   @Test
   void quantisesUnlessAnEncodingIsChosen() {
-    RunDefinition usual = RunDefinition.of(run("rounds: 3"), 0);
+    TrainingPlan usual = TrainingPlan.of(run("rounds: 3"), 0);
     assertThat(usual.encoding(ShardKind.DELTA)).isEqualTo(TensorEncoding.INT8);
     assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.UFLOAT8);
     assertThat(usual.aggregateEncoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.FLOAT32);
@@ -294,7 +295,7 @@ class OverridesTest {
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture())
         .isEqualTo(new Architecture("cnn1d_sensor", List.of(6, 1, 100), 4));
-    RunDefinition definition = RunDefinition.of(run, 0);
+    TrainingPlan definition = TrainingPlan.of(run, 0);
     assertThat(definition.layout()).isEqualTo(definition.architecture().layout());
     assertThat(definition.layout().size()).isEqualTo(9236);
   }
@@ -330,7 +331,7 @@ class OverridesTest {
     assertThat(ImportedNetwork.layers(read).orElseThrow())
         .isSameAs(ImportedNetwork.layers(read).orElseThrow());
 
-    RunDefinition run = RunDefinition.of(run("{model.file: " + file + "}"), 0);
+    TrainingPlan run = TrainingPlan.of(run("{model.file: " + file + "}"), 0);
     assertThat(run.architecture()).isSameAs(run.architecture());
   }
 
@@ -361,8 +362,8 @@ class OverridesTest {
         "1",
         file);
 
-    RunDefinition run =
-        RunDefinition.of(run("{model.file: " + file + ", pruning.policy: " + policy + "}"), 0);
+    TrainingPlan run =
+        TrainingPlan.of(run("{model.file: " + file + ", pruning.policy: " + policy + "}"), 0);
     float[] initial = ModelFile.parameters(file);
     assertThat(MaskPolicy.named(policy).initialMask(run, initial).keptPerLayer())
         .containsExactly(20 * 9, 32 * 20, 7 * 32);
@@ -376,7 +377,7 @@ class OverridesTest {
     assertThat(run.getArchitecture().getNetwork()).isEqualTo("custom");
     assertThat(run.getEvaluation().getMode()).isEqualTo(EvaluationMode.FEDERATED);
     assertThat(run.getInitialPruning()).isNull();
-    RunDefinition definition = RunDefinition.of(run, 0);
+    TrainingPlan definition = TrainingPlan.of(run, 0);
     assertThat(definition.layout().prunable())
         .extracting(ParameterTensor::layer)
         .containsExactly("gru.weight_ih_l0", "gru.weight_hh_l0", "head");
@@ -413,7 +414,7 @@ class OverridesTest {
     assertThat(run.getArchitecture().getNetwork()).isEqualTo("mlp");
     assertThat(run.getArchitecture().getInputShape()).containsExactly(4, 1, 1);
     assertThat(run.getArchitecture().getClasses()).isEqualTo(3);
-    assertThat(RunDefinition.of(run, 0).dataSpec())
+    assertThat(TrainingPlan.of(run, 0).dataSpec())
         .isEqualTo(
             new DataSpec(
                 Optional.of("finding"),

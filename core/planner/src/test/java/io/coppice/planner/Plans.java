@@ -1,9 +1,10 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;
@@ -20,12 +21,12 @@ public final class Plans {
     return Facts.of(Purpose.EXPERIMENT).with(new Facts.Data(own, proposed));
   }
 
-  public static Facts after(RunDefinition earlier, Mask mask, List<String> classes) {
+  public static Facts after(TrainingPlan earlier, Mask mask, List<String> classes) {
     return Facts.of(Purpose.EXPERIMENT)
         .with(new Facts.Previous(earlier, earlier, FROM, mask, classes));
   }
 
-  public static Facts after(RunDefinition earlier) {
+  public static Facts after(TrainingPlan earlier) {
     return after(earlier, Mask.full(earlier.layout()), List.of());
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -11,9 +13,9 @@ import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
@@ -26,8 +28,8 @@ import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.CachedFile;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.CachedFile;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
@@ -112,7 +114,7 @@ class PretrainedTest {
 
     TrainingRun run = suited(budget, 100, 2).definition();
 
-    assertThat(RunDefinition.architecture(run).layout().prunable().getLast().shape())
+    assertThat(TrainingPlan.architecture(run).layout().prunable().getLast().shape())
         .containsExactly(2, features);
     assertThat(run.getArchitecture().getInputShape()).containsExactly(3, side, side);
     assertThat(run.getPruning().getPolicy()).isEqualTo(policy);
@@ -138,15 +140,15 @@ class PretrainedTest {
         new Overrides().set("max-size=" + least.group(1)).set("max-macs=" + least.group(2));
     TrainingRun run = suited(named, 64, 2).definition();
 
-    LayerStack network = RunDefinition.architecture(run).stack();
+    LayerStack network = TrainingPlan.architecture(run).stack();
     assertThat(DeviceBudget.ofNetwork(run).holds(new CuttableChannels(network).smallest()))
         .isTrue();
   }
 
   @Test
   void aSeriesCutsAgainOnlyForALowerBudget() throws IOException {
-    RunDefinition first =
-        RunDefinition.of(suited(new Overrides().set("max-size=1MB"), 64, 2).definition(), 0);
+    TrainingPlan first =
+        TrainingPlan.of(suited(new Overrides().set("max-size=1MB"), 64, 2).definition(), 0);
 
     assertThat(Plans.define(new Overrides(), Plans.after(first)).getRounds()).isEqualTo(1);
     TrainingRun lower = Plans.define(new Overrides().set("max-size=200kB"), Plans.after(first));
@@ -217,8 +219,8 @@ class PretrainedTest {
 
   @Test
   void gradientStepsNeverReachASolvedHead() throws IOException {
-    RunDefinition first =
-        RunDefinition.of(
+    TrainingPlan first =
+        TrainingPlan.of(
             suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
     Path exported = directory.resolve("solved.onnx");
     OnnxFile.write(
@@ -247,8 +249,8 @@ class PretrainedTest {
 
   @Test
   void aNewHeadGrowsInASeries() throws IOException {
-    RunDefinition first =
-        RunDefinition.of(
+    TrainingPlan first =
+        TrainingPlan.of(
             suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
 
     Plan next =
@@ -256,7 +258,7 @@ class PretrainedTest {
             new Overrides(), Plans.after(first, Mask.full(first.layout()), List.of("new")));
 
     assertThat(hasNewHead(next)).isFalse();
-    assertThat(RunDefinition.architecture(next.definition()).classes()).isEqualTo(4);
+    assertThat(TrainingPlan.architecture(next.definition()).classes()).isEqualTo(4);
   }
 
   @Test

@@ -1,12 +1,14 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.model.ContinuedModel;
@@ -137,7 +139,7 @@ class PruningDefaultsTest {
 
   @Test
   void aSeriesKeepsTheSmallNetwork() {
-    RunDefinition first = RunDefinition.of(draft(TABLE + "2").complete().build(), 0);
+    TrainingPlan first = TrainingPlan.of(draft(TABLE + "2").complete().build(), 0);
     Mask small = TestRecords.firstUnits(first, 8);
 
     TrainingRun second = next(first, small, "");
@@ -155,14 +157,14 @@ class PruningDefaultsTest {
                 .getReconfigureEvery())
         .isEqualTo(25);
     assertThat(
-            next(RunDefinition.of(second, 0), small, "pruning.policy=units")
+            next(TrainingPlan.of(second, 0), small, "pruning.policy=units")
                 .getPruning()
                 .getTargetCost())
         .as("new units are cut back to the same size")
         .isBetween(small.density() - 1e-9, small.density() + 1e-9);
   }
 
-  private static TrainingRun next(RunDefinition earlier, Mask mask, String settings) {
+  private static TrainingRun next(TrainingPlan earlier, Mask mask, String settings) {
     return Plans.define(given(settings), Plans.after(earlier, mask, List.of()));
   }
 }

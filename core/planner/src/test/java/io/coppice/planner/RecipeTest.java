@@ -1,13 +1,15 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
@@ -33,21 +35,21 @@ class RecipeTest {
     return new Overrides().set("privacy=true").set("agents.expected=3");
   }
 
-  private static RunDefinition define(Overrides draft) {
-    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
+  private static TrainingPlan define(Overrides draft) {
+    return TrainingPlan.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
   }
 
   private static void assertNoDeviation(Overrides draft) {
     assertNoDeviation(define(draft));
   }
 
-  private static void assertNoDeviation(RunDefinition run) {
+  private static void assertNoDeviation(TrainingPlan run) {
     assertThat(Recipe.deviations(run)).isEmpty();
 
     for (List<String> added : List.of(List.<String>of(), List.of("new-class"))) {
       if (added.isEmpty() || run.dataSpec().target().isEmpty()) {
         TrainingRun next = Plans.define(given(), Plans.after(run, Mask.full(run.layout()), added));
-        assertThat(Recipe.deviations(RunDefinition.of(next, 0))).isEmpty();
+        assertThat(Recipe.deviations(TrainingPlan.of(next, 0))).isEmpty();
       }
     }
   }
@@ -74,7 +76,7 @@ class RecipeTest {
       DataDefaults.choose(draft);
       TrainingDefaults.choose(draft, data, 3 * ofAgent, ofAgent);
       PruningDefaults.choose(draft);
-      assertNoDeviation(RunDefinition.of(new DefinitionBuilder(draft).build(), 0));
+      assertNoDeviation(TrainingPlan.of(new DefinitionBuilder(draft).build(), 0));
     }
   }
 

@@ -1,8 +1,9 @@
 package io.coppice.planner;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -27,7 +28,7 @@ class ShardDefaultsTest {
     "1000, model.network=conv2, 100"
   })
   void cutsOnlyWhatIsWorthSharing(int agents, String network, int shards) {
-    RunDefinition run = RunDefinition.of(plan(agents, network), 0);
+    TrainingPlan run = TrainingPlan.of(plan(agents, network), 0);
     assertThat(run.shards().count(run.layout().size())).isEqualTo(shards);
   }
 

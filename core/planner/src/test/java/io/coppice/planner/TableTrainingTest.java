@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -9,13 +11,13 @@ import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
 import io.coppice.pruning.UnitMasks;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.TrainingRun;
@@ -49,15 +51,15 @@ class TableTrainingTest {
         Split.TRAIN);
   }
 
-  private static RunDefinition define(Dataset data, Overrides given) {
-    return RunDefinition.of(Plans.define(given, Plans.of(data, data.spec())), 0);
+  private static TrainingPlan define(Dataset data, Overrides given) {
+    return TrainingPlan.of(Plans.define(given, Plans.of(data, data.spec())), 0);
   }
 
-  private static Mask mask(RunDefinition run) {
+  private static Mask mask(TrainingPlan run) {
     return UnitMasks.ofWidth(run.architecture().stack(), run.definition().getPruning().getWidth());
   }
 
-  private static float[] train(RunDefinition run, Dataset data) {
+  private static float[] train(TrainingPlan run, Dataset data) {
     int steps = run.definition().getTraining().getLocalSteps();
     int batch = run.definition().getTraining().getBatchSize();
     NestedTrainer trainer =
@@ -81,7 +83,7 @@ class TableTrainingTest {
     return model;
   }
 
-  private static Evaluation test(RunDefinition run, float[] model, Dataset data) {
+  private static Evaluation test(TrainingPlan run, float[] model, Dataset data) {
     try (Evaluator evaluator = run.evaluator()) {
       return evaluator.evaluate(model, mask(run), run.preprocess(data));
     }
@@ -95,7 +97,7 @@ class TableTrainingTest {
         i ->
             i % 2 == 0 ? random.nextInt(20, 200) + ",normal" : random.nextInt(300, 900) + ",attack";
     Dataset data = table(rows, i -> i < huge ? "400000000,attack" : row.apply(i));
-    RunDefinition run = define(data, new Overrides());
+    TrainingPlan run = define(data, new Overrides());
 
     assertThat(test(run, train(run, data), table(200, row)).accuracy()).isGreaterThan(0.95);
   }
@@ -107,7 +109,7 @@ class TableTrainingTest {
     Dataset other =
         table(rows, _ -> random.nextGaussian(200, 20) + "," + random.nextGaussian(5, 1));
     String columns = "data.columns=[{kind: number, name: x, mean: 20, deviation: 0.5}]";
-    RunDefinition run = define(first, isByHand ? new Overrides().set(columns) : new Overrides());
+    TrainingPlan run = define(first, isByHand ? new Overrides().set(columns) : new Overrides());
 
     assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
     assertThat(run.preprocess(other).notes())
@@ -125,7 +127,7 @@ class TableTrainingTest {
             i ->
                 (i % 5 == 0 ? "smokes," : "never,")
                     + (i / 5 % 20 < (i % 5 == 0 ? 8 : 1) ? "ill" : "fine"));
-    RunDefinition run = define(data, new Overrides().set("model.loss=" + loss));
+    TrainingPlan run = define(data, new Overrides().set("model.loss=" + loss));
     float[] model = train(run, data);
 
     try (Predictor predictor =
@@ -146,7 +148,7 @@ class TableTrainingTest {
   @Test
   void weightDecayDoesNotEraseManyClasses() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
-    RunDefinition run = define(data, new Overrides().set("rounds=60"));
+    TrainingPlan run = define(data, new Overrides().set("rounds=60"));
 
     assertThat(test(run, train(run, data), data).accuracy()).isGreaterThan(0.9);
   }
@@ -155,7 +157,7 @@ class TableTrainingTest {
   @Test
   void aPartnerAloneLearnsManyClassesToo() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
-    RunDefinition run = define(data, new Overrides().set("pruning.width=64"));
+    TrainingPlan run = define(data, new Overrides().set("pruning.width=64"));
     Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
     float[] alone =
@@ -168,7 +170,7 @@ class TableTrainingTest {
 
   @Test
   void aSeriesStartsAtItsWidthAndLearnsManyNewClassesWithLargerSteps() throws IOException {
-    RunDefinition first =
+    TrainingPlan first =
         define(table(200, i -> i + ".5,kind" + i % 2), new Overrides().set("max-macs=8000"));
     Mask narrow = UnitMasks.ofWidth(first.architecture().stack(), 16);
     Facts facts =
@@ -183,7 +185,7 @@ class TableTrainingTest {
     assertThat(next.getTraining().getLearningRate()).isEqualTo(0.5);
     RunModel trained = new RunModel(0, null, narrow, first.initialParameters());
     float[] weights = ContinuedModel.parameters(first, trained, next);
-    assertThat(Mask.ofNonZero(RunDefinition.of(next, 0).layout(), weights).density())
+    assertThat(Mask.ofNonZero(TrainingPlan.of(next, 0).layout(), weights).density())
         .as("neurons to grow")
         .isEqualTo(1);
     next.getPruning().setWidth(64);
@@ -193,7 +195,7 @@ class TableTrainingTest {
 
   @Test
   void anOlderSeriesKeepsItsRecipe() throws IOException {
-    RunDefinition old =
+    TrainingPlan old =
         define(table(200, i -> i + ".5," + i % 2), new Overrides().set("model.network=tabular"));
     assertThat(Plans.define(new Overrides(), Plans.after(old)).getAlgorithm()).isNull();
     assertThatThrownBy(
@@ -204,7 +206,7 @@ class TableTrainingTest {
   /** Partners of earlier versions can take part in such a run. */
   @Test
   void anotherNetworkGetsNeitherRampsNorDecay() throws IOException {
-    RunDefinition run =
+    TrainingPlan run =
         define(table(200, i -> i + ".5," + i % 2), new Overrides().set("model.network=mlp"));
 
     assertThat(run.dataSpec().inputs()).isEqualTo(2);
@@ -214,7 +216,7 @@ class TableTrainingTest {
   @Test
   void onlyWeightsDecayAndAtMostByATenth() throws IOException {
     Overrides draft = new Overrides().set("model.network=logistic").set("training.weight-decay=1");
-    RunDefinition run = define(table(20, i -> i + ".5," + i % 2), draft);
+    TrainingPlan run = define(table(20, i -> i + ".5," + i % 2), draft);
     LocalUpdate none = new LocalUpdate(new float[6], 0, 1);
 
     assertThat(

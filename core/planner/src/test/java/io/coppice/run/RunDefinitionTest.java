@@ -1,16 +1,17 @@
 package io.coppice.run;
 
+import io.coppice.protocol.RunDefinition;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Loss;
 import io.coppice.planner.Overrides;
 import io.coppice.pruning.CostModel;
-import io.coppice.pruning.DecisionRounds;
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.Test;
 
 class RunDefinitionTest {
 
-  private final RunDefinition run = TestRecords.run();
+  private final TrainingPlan run = TestRecords.run();
 
   @Test
   void evaluatesEverySecondRoundAndTheLast() {
@@ -43,7 +44,7 @@ class RunDefinitionTest {
         TestRecords.definition()
             .setInitialPruning(new InitialPruning(10, 5, 1, 1, 0.1, 0.1, 5, 1000L))
             .build();
-    assertThat(RunDefinition.of(pruned, 0).firstRound()).isEqualTo(-1);
+    assertThat(TrainingPlan.of(pruned, 0).firstRound()).isEqualTo(-1);
   }
 
   @Test
@@ -74,7 +75,7 @@ class RunDefinitionTest {
             .complete()
             .setCreatedAt(Instant.EPOCH)
             .build();
-    assertThat(RunDefinition.of(own, 0).dataSpec().scaling()).isEqualTo(PixelScaling.none(3));
+    assertThat(TrainingPlan.of(own, 0).dataSpec().scaling()).isEqualTo(PixelScaling.none(3));
   }
 
   @Test
@@ -89,11 +90,11 @@ class RunDefinitionTest {
             .build());
     Dataset samples =
         Dataset.ofBytes(new Dataset.Shape(1, 4, 4, 3), new byte[48], new int[] {0, 1, 2});
-    Dataset plain = RunDefinition.of(definition.build(), 0).preprocess(samples);
+    Dataset plain = TrainingPlan.of(definition.build(), 0).preprocess(samples);
     assertThat(plain.weight(2)).isEqualTo(1);
 
     definition.getTraining().setClassWeights(true);
-    Dataset weighted = RunDefinition.of(definition.build(), 0).preprocess(samples);
+    Dataset weighted = TrainingPlan.of(definition.build(), 0).preprocess(samples);
     assertThat(weighted.weight(1) / weighted.weight(0)).isCloseTo(4, within(1e-5f));
     assertThat(0.64 * weighted.weight(0) + 0.32 * weighted.weight(2) + 0.04 * weighted.weight(1))
         .isCloseTo(1, within(1e-6));
@@ -103,7 +104,7 @@ class RunDefinitionTest {
   void policyMaySetTheSchedule() {
     TrainingRun.Builder definition = TestRecords.definition();
     definition.getPruning().setDecisions(new DecisionSchedule(3, 2, 6, DecisionUpload.NOTHING));
-    RunDefinition scheduled = RunDefinition.of(definition.build(), 0);
+    TrainingPlan scheduled = TrainingPlan.of(definition.build(), 0);
     assertThat(IntStream.range(-1, 10).filter(scheduled::newMaskAfter).boxed())
         .containsExactly(-1, 3, 5);
     assertThat(scheduled.upload()).isEqualTo(DecisionUpload.NOTHING);
@@ -125,7 +126,7 @@ class RunDefinitionTest {
     TrainingRun.Builder halved = TestRecords.definition();
     halved.getEncoding().setDelta(TensorEncoding.BFLOAT16);
     CostModel cost =
-        RunDefinition.of(halved.build(), 0)
+        TrainingPlan.of(halved.build(), 0)
             .cost("agent", new CostProfile(1.5, List.of(1.0, 2.0, 3.0), 1000.0));
     assertThat(cost.fixedSeconds()).isEqualTo(1.5);
     assertThat(cost.communicationSecondsPerWeight()).isEqualTo(6e-3);
@@ -137,10 +138,10 @@ class RunDefinitionTest {
     assertThat(run.accumulatesImportance()).isTrue();
     TrainingRun.Builder lastRound = TestRecords.definition();
     lastRound.getPruning().setImportance(ImportanceRounds.LAST_ROUND);
-    assertThat(RunDefinition.of(lastRound.build(), 0).accumulatesImportance()).isFalse();
+    assertThat(TrainingPlan.of(lastRound.build(), 0).accumulatesImportance()).isFalse();
     TrainingRun.Builder unpruned = TestRecords.definition();
     unpruned.getPruning().setPolicy(RunDefinition.NO_PRUNING);
-    assertThat(RunDefinition.of(unpruned.build(), 0).accumulatesImportance()).isFalse();
+    assertThat(TrainingPlan.of(unpruned.build(), 0).accumulatesImportance()).isFalse();
   }
 
   @Test
@@ -148,7 +149,7 @@ class RunDefinitionTest {
     assertThat(run.fleetQuantile()).isEmpty();
     TrainingRun.Builder measured = TestRecords.definition();
     measured.getCost().setFleetQuantile(0.9);
-    assertThat(RunDefinition.of(measured.build(), 0).fleetQuantile()).hasValue(0.9);
+    assertThat(TrainingPlan.of(measured.build(), 0).fleetQuantile()).hasValue(0.9);
   }
 
   @Test
@@ -157,7 +158,7 @@ class RunDefinitionTest {
         TestRecords.definition()
             .setArchitecture(new Architecture("resnet", List.of(1, 4, 4), 3))
             .build();
-    assertThatThrownBy(() -> RunDefinition.of(unknown, 0))
+    assertThatThrownBy(() -> TrainingPlan.of(unknown, 0))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("resnet");
   }

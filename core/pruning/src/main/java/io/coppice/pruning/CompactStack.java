@@ -1,7 +1,7 @@
 package io.coppice.pruning;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.LayerStack;
 import java.util.BitSet;
 import java.util.List;

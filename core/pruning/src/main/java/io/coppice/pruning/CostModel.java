@@ -3,7 +3,7 @@ package io.coppice.pruning;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 
 /**
  * How long a round takes: {@code fixedSeconds + sum over layers of activeWeights[l] x

@@ -3,7 +3,7 @@ package io.coppice.pruning;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Arrays;

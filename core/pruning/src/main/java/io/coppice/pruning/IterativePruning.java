@@ -1,5 +1,6 @@
 package io.coppice.pruning;
 
+import io.coppice.common.model.DecisionRounds;
 import static io.coppice.common.Preconditions.checkArgument;
 
 /**

@@ -1,6 +1,6 @@
 package io.coppice.pruning;
 
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor;
 import java.util.Arrays;
 import java.util.BitSet;
 

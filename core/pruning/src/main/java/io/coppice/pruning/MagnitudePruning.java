@@ -2,9 +2,9 @@ package io.coppice.pruning;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.coppice.pruning;
 
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.pruning.MaskDecision.StopReason;
 import java.util.ArrayList;
 import java.util.BitSet;

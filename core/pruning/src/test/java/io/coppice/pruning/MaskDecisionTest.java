@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

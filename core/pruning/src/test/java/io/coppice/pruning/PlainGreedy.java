@@ -1,8 +1,8 @@
 package io.coppice.pruning;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;

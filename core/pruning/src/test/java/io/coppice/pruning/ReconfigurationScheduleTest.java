@@ -1,5 +1,6 @@
 package io.coppice.pruning;
 
+import io.coppice.common.model.DecisionRounds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -43,21 +44,21 @@ class ReconfigurationScheduleTest {
   @Test
   void intervalBeyondTheLastRoundNeverDecides() {
     int longest = Integer.MAX_VALUE;
-    assertThat(ReconfigurationSchedule.adaptive(2, longest, 999).count()).isZero();
-    assertThat(ReconfigurationSchedule.adaptive(999, 1000, 999).count()).isZero();
-    assertThat(ReconfigurationSchedule.adaptive(longest - 1, longest, longest).count()).isOne();
+    assertThat(DecisionRounds.adaptive(2, longest, 999).count()).isZero();
+    assertThat(DecisionRounds.adaptive(999, 1000, 999).count()).isZero();
+    assertThat(DecisionRounds.adaptive(longest - 1, longest, longest).count()).isOne();
   }
 
   @Test
   void rejectsIntervalsBelowOne() {
-    assertThatThrownBy(() -> ReconfigurationSchedule.adaptive(1, 0, 10))
+    assertThatThrownBy(() -> DecisionRounds.adaptive(1, 0, 10))
         .hasMessageContaining("at least 1 round");
   }
 
   private static List<Integer> reconfigurations(
       int evaluateEvery, int reconfigureEvery, int rounds) {
     DecisionRounds decisions =
-        ReconfigurationSchedule.adaptive(evaluateEvery, reconfigureEvery, rounds - 1);
+        DecisionRounds.adaptive(evaluateEvery, reconfigureEvery, rounds - 1);
     return IntStream.range(0, rounds + 100).filter(decisions::contains).boxed().toList();
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import io.coppice.protocol.RunDefinition;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.RareValueSuppression;
@@ -14,7 +15,7 @@ import java.util.function.UnaryOperator;
  *
  * @param train samples to train on, at least 1
  * @param holdOut samples to evaluate on if the run asks the agents to. After {@link #preprocess}
- *     for a run that {@linkplain RunDefinition#holdsOut holds out}, its validation rows; empty if
+ *     for a run that {@linkplain TrainingPlan#holdsOut holds out}, its validation rows; empty if
  *     they are too few
  * @param initialPruning samples for initial pruning; if empty, they are drawn from {@code train}
  * @param privately chooses those of the fitted training samples that a private run may use
@@ -70,14 +71,14 @@ public record AgentData(
    *
    * @throws DataFormatException if they do not fit the run
    */
-  public AgentData preprocess(RunDefinition run) {
+  public AgentData preprocess(TrainingPlan run) {
     return preprocess(run, _ -> {});
   }
 
   /**
    * @param checkPeople gets their number, in a private run without differential privacy
    */
-  AgentData preprocess(RunDefinition run, IntConsumer checkPeople) {
+  AgentData preprocess(TrainingPlan run, IntConsumer checkPeople) {
     Dataset fitted = run.preprocessToTrain(train);
     Split rows = split(run);
     if (!run.isPrivate()) {
@@ -108,7 +109,7 @@ public record AgentData(
     return heldOut.size() >= MIN_VALIDATED && RareValueSuppression.people(heldOut) >= MIN_VALIDATED;
   }
 
-  private Split split(RunDefinition run) {
+  private Split split(TrainingPlan run) {
     if (!run.holdsOut()) {
       return new Split(new BitSet(), UnaryOperator.identity());
     }
@@ -120,7 +121,7 @@ public record AgentData(
         });
   }
 
-  private AgentData with(RunDefinition run, Dataset training, Optional<Dataset> validation) {
+  private AgentData with(TrainingPlan run, Dataset training, Optional<Dataset> validation) {
     return new AgentData(
         training,
         run.holdsOut() ? validation : holdOut.map(run::preprocess),

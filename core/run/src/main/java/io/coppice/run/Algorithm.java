@@ -1,10 +1,13 @@
 package io.coppice.run;
 
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.UpdateShape;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.schemas.MaskPublished;
@@ -23,7 +26,7 @@ import java.util.stream.Collectors;
  * a flat state. docs/algorithms.md shows how to write one.
  *
  * <p>Implementations are registered for {@link ServiceLoader}. All runs and threads share one
- * instance. The audit repeats {@link #layout}, {@link #check}, {@link #shape}, {@link #limits} and
+ * instance. The audit repeats {@link #layout}, {@link #check}, {@link #lastLengths}, {@link #limits} and
  * {@link #server}, so their results must never change.
  */
 public interface Algorithm {
@@ -61,7 +64,7 @@ public interface Algorithm {
   }
 
   /** The mu squared of the training that a run with noise prepares; 0 if it prepares none. */
-  default double muSquaredOfTraining(RunDefinition run) {
+  default double muSquaredOfTraining(TrainingPlan run) {
     return 0;
   }
 
@@ -78,10 +81,10 @@ public interface Algorithm {
   ParameterLayout layout(TrainingRun run);
 
   /** The state before the first round, in layout order, unless the run imports one. */
-  float[] initialState(RunDefinition run);
+  float[] initialState(TrainingPlan run);
 
   /** Finds what makes a definition invalid. All readers ignore such a run. */
-  default void check(RunDefinition run, Problems problems) {}
+  default void check(TrainingPlan run, Problems problems) {}
 
   /**
    * Finds what could show single people in a private run without differential privacy. Partners
@@ -89,13 +92,8 @@ public interface Algorithm {
    */
   default void refuse(TrainingRun run, Problems problems) {}
 
-  /** How many values an agent sends in a round with this mask. */
-  UpdateShape shape(RunDefinition run, int round, MaskPublished mask);
-
-  /** The most values that a vector of any round has. */
-  default int mostValues(RunDefinition run) {
-    return run.layout().size();
-  }
+  /** The length of the delta in each of the last rounds. Before them, it has the active parameters. */
+default List<Integer> lastLengths(TrainingPlan run) { return List.of(); }
 
   /** How many validation sums end the upload of each round. */
   default int validationValues() {
@@ -103,12 +101,12 @@ public interface Algorithm {
   }
 
   /** Whether the state after a round is worth an evaluation; -1 stands for the initial one. */
-  default boolean predictsAfter(RunDefinition run, int round) {
+  default boolean predictsAfter(TrainingPlan run, int round) {
     return trainsNetwork();
   }
 
-  /** How large the updates of a round may be. */
-  UpdateLimits limits(RunDefinition run, int round);
+  /** How large the updates may be. */
+  UpdateLimits limits(TrainingPlan run);
 
   /**
    * An agent's data as {@link #client} may see them.
@@ -117,28 +115,28 @@ public interface Algorithm {
    * @throws DataFormatException if they do not fit the run
    * @throws RefusedException if sums could show them
    */
-  default AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+  default AgentData prepare(TrainingPlan run, AgentData data, IntConsumer checkPeople) {
     return data.preprocess(run, checkPeople);
   }
 
   /** Starts what an agent computes from its prepared data. The caller closes it. */
-  ClientWork client(RunDefinition run, String agentId, AgentData data, Device device);
+  ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device);
 
   /** Starts what a reader does with the aggregates. */
-  ServerStep server(RunDefinition run);
+  ServerStep server(TrainingPlan run);
 
   /** Whether a run finds the preprocessing for the training run with an id. */
-  default boolean precedes(RunDefinition run, String training) {
+  default boolean precedes(TrainingPlan run, String training) {
     return false;
   }
 
   /** The preprocessing that follows from the last state of a run, if it finds one. */
-  default Optional<DataSpec> preprocessing(RunDefinition run, RunModel last) {
+  default Optional<DataSpec> preprocessing(TrainingPlan run, RunModel last) {
     return Optional.empty();
   }
 
   /** What a user of a model must know about it, in sentences. */
-  default List<Diagnostic> remarks(RunDefinition run, TrainedModel model) {
+  default List<Diagnostic> remarks(TrainingPlan run, TrainedModel model) {
     return List.of();
   }
 
@@ -148,12 +146,12 @@ public interface Algorithm {
    * @param sum the aggregate of the model's round
    */
   default Optional<NoveltyDetector> noveltyDetector(
-      RunDefinition run, TrainedModel model, long[] sum) {
+      TrainingPlan run, TrainedModel model, long[] sum) {
     return Optional.empty();
   }
 
   /** The result for people; empty if it is a network, which is exported instead. */
-  default Optional<String> outcome(RunDefinition run, RunModel last) {
+  default Optional<String> outcome(TrainingPlan run, RunModel last) {
     return Optional.empty();
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import io.coppice.protocol.RunDefinition;
 import io.coppice.learning.training.LocalTrainer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -11,5 +12,5 @@ public interface Device {
   <V> V compute(Supplier<V> work) throws InterruptedException;
 
   /** Computes on one processor, with a borrowed trainer for the run's network. */
-  <V> V train(RunDefinition run, Function<LocalTrainer, V> work) throws InterruptedException;
+  <V> V train(TrainingPlan run, Function<LocalTrainer, V> work) throws InterruptedException;
 }

@@ -1,7 +1,8 @@
 package io.coppice.run;
 
+import io.coppice.protocol.RunDefinition;
 import io.coppice.common.CoppiceVersion;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.CompactModel;

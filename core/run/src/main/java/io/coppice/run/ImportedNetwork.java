@@ -1,13 +1,16 @@
 package io.coppice.run;
 
+import io.coppice.schemas.TensorLayout;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.schemas.ContentDigest;
@@ -83,7 +86,7 @@ public final class ImportedNetwork {
    *
    * @param parameters the initial model: all parameters in layout order
    */
-  public static Mask mask(RunDefinition run, float[] parameters) {
+  public static Mask mask(TrainingPlan run, float[] parameters) {
     return density(run.definition()) == 1
         ? Mask.full(run.layout())
         : Mask.ofNonZero(run.layout(), parameters);
@@ -115,43 +118,6 @@ public final class ImportedNetwork {
   private static ByteBuffer digest(ParameterTensor tensor, float[] parameters) {
     return ContentDigest.ofBytes(
         Encoding.FLOAT32.encode(parameters, tensor.offset(), tensor.size()));
-  }
-
-  /**
-   * The layout of a network's parameters.
-   *
-   * @throws IllegalArgumentException if the tensors do not form a network
-   */
-  public static ParameterLayout layout(ModelDefinition model) {
-    ParameterLayout.Builder layout = ParameterLayout.builder();
-    for (TensorDefinition tensor : model.getTensors()) {
-      boolean fits =
-          !tensor.getLayer().isBlank()
-              && !tensor.getShape().isEmpty()
-              && tensor.getShape().stream().allMatch(length -> length > 0)
-              && (!tensor.getPrunable() || tensor.getRole() == TensorRole.WEIGHT)
-              && tensor.getSha256().remaining() == ContentDigest.BYTES;
-      if (!fits) {
-        throw illegal(
-            "Tensor %s of layer '%s' has an invalid shape: %s.",
-            tensor.getRole(), tensor.getLayer(), tensor.getShape());
-      }
-      try {
-        layout.add(
-            tensor.getLayer(),
-            Role.valueOf(tensor.getRole().name()),
-            tensor.getShape(),
-            tensor.getPrunable());
-      } catch (ArithmeticException e) {
-        throw new IllegalArgumentException("The network has too many parameters.", e);
-      }
-    }
-    ParameterLayout built = layout.build();
-    long different = built.tensors().stream().map(ParameterTensor::name).distinct().count();
-    checkArgument(
-        different >= built.tensors().size() && !built.tensors().isEmpty(),
-        "Each tensor needs its own layer or role.");
-    return built;
   }
 
   /**
@@ -194,16 +160,27 @@ public final class ImportedNetwork {
    *
    * @param parameters the initial model: all parameters in layout order
    */
-  public static Optional<ParameterTensor> changed(RunDefinition run, float[] parameters) {
+  public static Optional<ParameterTensor> changed(TrainingPlan run, float[] parameters) {
     return run.layout().tensors().stream()
         .filter(tensor -> !isInitial(run, tensor, parameters))
         .findFirst();
   }
 
   /** Whether a tensor has the values that the definition names. */
-  public static boolean isInitial(RunDefinition run, ParameterTensor tensor, float[] parameters) {
+  public static boolean isInitial(TrainingPlan run, ParameterTensor tensor, float[] parameters) {
     int index = run.layout().tensors().indexOf(tensor);
     return digest(tensor, parameters)
         .equals(run.definition().getModel().getTensors().get(index).getSha256());
   }
+
+
+  /**
+   * The layout of a network's parameters.
+   *
+   * @throws IllegalArgumentException if the tensors do not form a network
+   */
+  public static ParameterLayout layout(ModelDefinition model) {
+checkArgument(model.getTensors().stream().allMatch(tensor -> tensor.getSha256().remaining() == ContentDigest.BYTES), "Each tensor needs the SHA-256 of its initial values.");
+return LogTensors.layout(model.getTensors().stream().map(tensor -> new TensorLayout(tensor.getLayer(), tensor.getRole(), tensor.getShape(), tensor.getPrunable())).toList());
+}
 }

@@ -1,6 +1,6 @@
 package io.coppice.run;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.schemas.MaskPublished;
 
 /**

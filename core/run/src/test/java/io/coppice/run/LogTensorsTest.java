@@ -1,10 +1,12 @@
 package io.coppice.run;
 
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.TensorEncoding;
@@ -13,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 class LogTensorsTest {
 
-  private final RunDefinition run = TestRecords.run();
+  private final TrainingPlan run = TestRecords.run();
 
   @Test
   void readsBackAMask() {

@@ -1,8 +1,10 @@
 package io.coppice.run;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.Shards;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.Shards;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.schemas.AggregateShard;
@@ -35,8 +37,8 @@ public final class TestRecords {
 
   private TestRecords() {}
 
-  public static RunDefinition run() {
-    return RunDefinition.of(definition().build(), 42);
+  public static TrainingPlan run() {
+    return TrainingPlan.of(definition().build(), 42);
   }
 
   public static TrainingRun.Builder definition() {
@@ -45,7 +47,7 @@ public final class TestRecords {
   }
 
   /** A mask that keeps the weights of every layer whose index has this remainder modulo 2. */
-  public static Mask half(RunDefinition run, int remainder) {
+  public static Mask half(TrainingPlan run, int remainder) {
     List<BitSet> layers = new ArrayList<>();
     run.layout()
         .prunable()
@@ -75,12 +77,12 @@ public final class TestRecords {
         NONE);
   }
 
-  public static RoundClosed closed(RunDefinition run, int round, int maskVersion, Mask mask) {
+  public static RoundClosed closed(TrainingPlan run, int round, int maskVersion, Mask mask) {
     return closed(run, round, maskVersion, mask, false);
   }
 
   public static RoundClosed closed(
-      RunDefinition run, int round, int maskVersion, Mask mask, boolean importance) {
+      TrainingPlan run, int round, int maskVersion, Mask mask, boolean importance) {
     Shards shards = run.shards();
     return new RoundClosed(
         round,
@@ -108,7 +110,7 @@ public final class TestRecords {
 
   /** The blocks of an aggregate whose values are all the same. */
   public static List<AggregateShard> aggregate(
-      RunDefinition run, ShardKind kind, int round, int maskVersion, int length, float value) {
+      TrainingPlan run, ShardKind kind, int round, int maskVersion, int length, float value) {
     float[] values = new float[length];
     java.util.Arrays.fill(values, value);
     Shards shards = run.shards();
@@ -135,7 +137,7 @@ public final class TestRecords {
   }
 
   /** The mask that leaves so many units of each hidden layer. */
-  public static Mask firstUnits(RunDefinition run, int count) {
+  public static Mask firstUnits(TrainingPlan run, int count) {
     Units units = Units.of(run.architecture().stack());
     BitSet active = new BitSet();
     for (Units.Group group : units.groups()) {

@@ -2,9 +2,9 @@ package io.coppice.service;
 
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.relay.RelayException;
-import io.coppice.run.relay.RelayTransport;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.relay.RelayException;
+import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.SchemaRegistry;

@@ -1,6 +1,6 @@
 package io.coppice.service;
 
-import io.coppice.run.log.IgnoredRecord;
+import io.coppice.protocol.log.IgnoredRecord;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;

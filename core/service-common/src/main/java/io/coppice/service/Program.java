@@ -1,7 +1,7 @@
 package io.coppice.service;
 
 import io.coppice.common.user.UserError;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.SchemaRegistry;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package io.coppice.service;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.schemas.Topic;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;

@@ -8,7 +8,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
 import io.coppice.pruning.service.PruningService;
 import io.coppice.pruning.service.PruningService.TestData;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;

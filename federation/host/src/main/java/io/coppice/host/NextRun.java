@@ -1,5 +1,7 @@
 package io.coppice.host;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
@@ -14,10 +16,10 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.Facts;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.validation.ValidationScore;
@@ -47,10 +49,14 @@ final class NextRun {
 
   private final List<RunView> all;
 
+/** These include the runs that agents refuse. */
+private final List<String> takenIds;
+
+
   /** Gives the settings, even if it is skipped: its privacy must not get lost. */
   private final RunView previous;
 
-  private final RunDefinition earlier;
+  private final TrainingPlan earlier;
   private final RoundProgress round;
   private final EarlierRound link;
   private final RunModel trained;
@@ -64,7 +70,7 @@ final class NextRun {
   }
 
   /** Continues from a run's last closed round, even if an earlier one was better. */
-  static NextRun afterLastRound(EventLog log, RunDefinition run) throws InterruptedException {
+  static NextRun afterLastRound(EventLog log, TrainingPlan run) throws InterruptedException {
     return new NextRun(log, run.id(), Optional.empty(), view -> view.round(view.lastClosedRound()));
   }
 
@@ -74,12 +80,14 @@ final class NextRun {
       Optional<String> id,
       Function<RunView, Optional<RoundProgress>> choice)
       throws InterruptedException {
-    all = new ArrayList<>();
-    for (RunView one : RunView.of(log, log.runs())) {
+    List<RunDefinition> defined = log.runs();
+takenIds = defined.stream().map(RunDefinition::id).toList();
+all = new ArrayList<>();
+    for (RunView one : RunView.of(log, Plans.among(defined))) {
       all.add(one.settled(log));
     }
     Optional<EarlierRound> taken =
-        id.flatMap(_ -> log.find(id)).flatMap(RunDefinition::continuesFrom);
+        id.flatMap(_ -> Plans.find(log, id)).flatMap(TrainingPlan::continuesFrom);
     List<RunView> older =
         all.stream().takeWhile(one -> !id.equals(Optional.of(one.run().id()))).toList();
     previous = Continuation.find(from, older, taken.map(EarlierRound::getRun));
@@ -130,11 +138,11 @@ final class NextRun {
     }
   }
 
-  List<RunDefinition> runs() {
+  List<TrainingPlan> runs() {
     return all.stream().map(RunView::run).toList();
   }
 
-  RunDefinition previous() {
+  TrainingPlan previous() {
     return previous.run();
   }
 
@@ -148,9 +156,7 @@ final class NextRun {
         previous.run().id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
     int number =
         1
-            + all.stream()
-                .map(view -> view.run().id())
-                .filter(id -> id.matches(stem + "\\d{1,5}"))
+            + takenIds.stream().filter(id -> id.matches(stem + "\\d{1,5}"))
                 .mapToInt(id -> Integer.parseInt(id.substring(stem.length())))
                 .max()
                 .orElse(1);
@@ -247,7 +253,7 @@ final class NextRun {
     }
     run.setModel(
         ContinuedModel.toLog(earlier, link, run.getArchitecture().getClasses(), _ -> weights));
-    RunDefinition next = RunDefinition.of(run, 0);
+    TrainingPlan next = TrainingPlan.of(run, 0);
     // Errors are means over the partners, and depend on the classes.
     if (next.holdsOut()
         && next.partners().equals(earlier.partners())

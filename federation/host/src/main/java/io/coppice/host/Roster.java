@@ -1,13 +1,15 @@
 package io.coppice.host;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.planner.Facts;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.schemas.TrustedKey;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,5 +1,7 @@
 package io.coppice.host;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleEvidence;
@@ -9,12 +11,12 @@ import io.coppice.common.CoppiceVersion;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.PartitionShards;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RecordSource;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.PartitionShards;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RecordSource;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.Topic;
@@ -73,10 +75,10 @@ public final class RunArchiver {
    * @param endsSeries whether it may be the last of its series, which nobody can continue then
    * @throws UserError if the run is unfinished or still needed, or its bundle does not verify
    */
-  public Result archive(RunDefinition run, boolean endsSeries)
+  public Result archive(TrainingPlan run, boolean endsSeries)
       throws IOException, InterruptedException {
     String runId = run.id();
-    List<RunView> all = RunView.of(log, log.runs());
+    List<RunView> all = RunView.of(log, Plans.all(log));
     RunView view = all.stream().filter(one -> one.run().id().equals(runId)).findAny().orElseThrow();
     if (view.finished().isEmpty()) {
       throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
@@ -98,7 +100,7 @@ public final class RunArchiver {
         exported.add(one.run().id());
       }
     }
-    Set<String> inUse = inUse(RunView.of(log, log.runs())); // a run may have started meanwhile
+    Set<String> inUse = inUse(RunView.of(log, Plans.all(log))); // a run may have started meanwhile
     Set<String> archived =
         all.stream()
             .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))
@@ -165,7 +167,7 @@ public final class RunArchiver {
     WholeFile.flush(Files.createFile(receipt(view)));
   }
 
-  private void delete(RunDefinition run, Set<String> archived) throws InterruptedException {
+  private void delete(TrainingPlan run, Set<String> archived) throws InterruptedException {
     Map<TopicPartition, RecordsToDelete> cuts = new HashMap<>();
     try (LogReader reader = new LogReader(log.cluster())) {
       for (Topic topic : Topic.ARCHIVED) {

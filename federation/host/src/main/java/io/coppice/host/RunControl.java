@@ -1,8 +1,8 @@
 package io.coppice.host;
 
 import io.coppice.common.user.UserError;
-import io.coppice.run.Fault;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RunAction;

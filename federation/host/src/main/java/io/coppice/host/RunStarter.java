@@ -1,5 +1,8 @@
 package io.coppice.host;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
@@ -23,9 +26,9 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
 import io.coppice.relay.Coalition;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunStatus;
@@ -123,7 +126,7 @@ public final class RunStarter {
    * @return the run in the log; empty after a dry run
    * @throws UserError if settings or data are wrong, the id is taken, or the log does not answer
    */
-  public Optional<RunDefinition> start(Overrides given, Predicate<String> accepts)
+  public Optional<TrainingPlan> start(Overrides given, Predicate<String> accepts)
       throws IOException, InterruptedException {
     this.accepts = accepts;
     given.check();
@@ -142,7 +145,7 @@ public final class RunStarter {
         : startFirst(given);
   }
 
-  private Optional<RunDefinition> startFirst(Overrides given)
+  private Optional<TrainingPlan> startFirst(Overrides given)
       throws IOException, InterruptedException {
     String id = given.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID));
     facts = gather(given, options.typed());
@@ -187,7 +190,7 @@ public final class RunStarter {
     return publish(given, run, plan.weights(run), options.data(), List.of());
   }
 
-  Optional<RunDefinition> startNext(Overrides given, NextRun next)
+  Optional<TrainingPlan> startNext(Overrides given, NextRun next)
       throws IOException, InterruptedException {
     Optional<Path> data =
         options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
@@ -248,7 +251,7 @@ public final class RunStarter {
 
   private boolean exists(Overrides given) throws InterruptedException {
     cluster.createTopics(sizing);
-    return EventLog.of(cluster.config()).find(given.runId()).isPresent();
+    return Plans.find(EventLog.of(cluster.config()), given.runId()).isPresent();
   }
 
   private Facts gather(Overrides given, List<String> withoutNoise)
@@ -262,7 +265,7 @@ public final class RunStarter {
     Facts.Members members = Roster.members(coalition.get());
     if (options.ifAbsent()
         && !members.terms().isEmpty()
-        && cluster.open().find(given.runId()).isPresent()) {
+        && Plans.find(cluster.open(), given.runId()).isPresent()) {
       // The run is paid already.
       members
           .terms()
@@ -301,21 +304,21 @@ public final class RunStarter {
     plan.diagnostics().stream().filter(told::add).forEach(out::println);
   }
 
-  private Optional<RunDefinition> publish(
+  private Optional<TrainingPlan> publish(
       Overrides given,
       TrainingRun run,
       IntFunction<List<CheckpointShard>> weights,
       Optional<Path> data,
-      List<RunDefinition> earlier)
+      List<TrainingPlan> earlier)
       throws IOException, InterruptedException {
     if (options.dryRun()) {
       out.println("The definition is valid.");
       describe(run, earlier);
       return Optional.empty();
     }
-    checkFits(RunDefinition.of(run, 0), cluster.createTopics(sizing));
+    checkFits(TrainingPlan.of(run, 0), cluster.createTopics(sizing));
     EventLog log = EventLog.of(cluster.config());
-    Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
+    Optional<TrainingPlan> existing = log.find(Optional.of(run.getRunId())).map(Plans::require);
     if (existing.isPresent()) {
       accept(existing.get(), run, given);
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
@@ -327,7 +330,7 @@ public final class RunStarter {
           "'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
     }
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
-      RunDefinition defined = log.define(run, weights);
+      TrainingPlan defined = Plans.define(log, run, weights);
       out.printf("Run %s is defined. It starts as soon as its agents have joined.%n", defined.id());
       describe(run, earlier);
       return Optional.of(defined);
@@ -335,7 +338,7 @@ public final class RunStarter {
   }
 
   /** A series keeps its test data, because a cron job names no file. */
-  private Optional<Path> testDataOf(RunDefinition previous, Coalition coalition) {
+  private Optional<Path> testDataOf(TrainingPlan previous, Coalition coalition) {
     Optional<Path> known = coalition.testData(previous.id());
     Optional<Path> data = known.filter(Files::exists);
     if (data.isEmpty() && previous.hasLayers() && (known.isPresent() || !previous.holdsOut())) {
@@ -397,7 +400,7 @@ public final class RunStarter {
   private void checkSchema(List<String> contradictions, String id) {
     if (contradictions.isEmpty()
         || options.acceptsMismatch()
-        || EventLog.of(cluster.config()).find(Optional.of(id)).isPresent()) {
+        || Plans.find(EventLog.of(cluster.config()), Optional.of(id)).isPresent()) {
       return;
     }
     throw UserError.failed(
@@ -411,19 +414,19 @@ public final class RunStarter {
     sentences.forEach(note -> (note.isWarning() ? out : details).println(note));
   }
 
-  private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
+  private void tellOfNoise(TrainingPlan run, List<TrainingPlan> earlier) {
     out.println();
     PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
     if (run.mayLackKeepers()) {
       out.println(RunStatus.patience(run));
-    } else if (run.partners().size() == Settings.MIN_PARTNERS) {
+    } else if (run.partners().size() == DefinitionRules.MIN_PARTNERS) {
       details.println(
           "With three partners, each round waits for all, because a sum of two would show each the other's update.");
     }
     out.println(NoiseChoice.allowance(facts, NoiseDefaults.totalEpsilon(run.definition())));
   }
 
-  private void tellOfNoNoise(RunDefinition run) {
+  private void tellOfNoNoise(TrainingPlan run) {
     out.println(PrivacyGuarantee.WITHOUT_NOISE);
     List<String> deviations = Recipe.texts(Recipe.deviations(run));
     if (coalition.isPresent() && !deviations.isEmpty()) {
@@ -434,7 +437,7 @@ public final class RunStarter {
   }
 
   /** Some clusters allow only small records. */
-  private static void checkFits(RunDefinition run, Sizing topics) {
+  private static void checkFits(TrainingPlan run, Sizing topics) {
     if (run.largestRecord() > topics.recordBytes()) {
       throw UserError.badInput(
           "The run needs records of %s: a bit for each of %s weights, but the topics of"
@@ -446,7 +449,7 @@ public final class RunStarter {
   }
 
   /** Checks that an existing run has the same definition. */
-  private void accept(RunDefinition existing, TrainingRun run, Overrides given) {
+  private void accept(TrainingPlan existing, TrainingRun run, Overrides given) {
     if (!options.ifAbsent()) {
       throw UserError.badInput(
           "Run %s already exists: choose another id with --run, or add --if-absent to keep it.",
@@ -458,8 +461,8 @@ public final class RunStarter {
             UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }
 
-  private void describe(TrainingRun run, List<RunDefinition> earlier) {
-    RunDefinition read = RunDefinition.of(run, 0);
+  private void describe(TrainingRun run, List<TrainingPlan> earlier) {
+    TrainingPlan read = TrainingPlan.of(run, 0);
     SettingsText.summary(read).forEach(out::println);
     if (read.hasDifferentialPrivacy()) {
       tellOfNoise(read, earlier);

@@ -1,12 +1,14 @@
 package io.coppice.host;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
@@ -38,7 +40,7 @@ record StatisticsRun(EventLog log, PrintWriter out) {
    */
   TableHistograms.Result before(String training, TrainingRun.Builder wanted, Set<String> lost)
       throws InterruptedException {
-    RunDefinition run = findOrDefine(training, wanted, lost);
+    TrainingPlan run = findOrDefine(training, wanted, lost);
     String agents = await(run);
     TableHistograms.Result found = VerifiedStatistics.histograms(log, run);
     out.printf(
@@ -47,11 +49,11 @@ record StatisticsRun(EventLog log, PrintWriter out) {
     return found;
   }
 
-  private RunDefinition findOrDefine(String training, TrainingRun.Builder wanted, Set<String> lost)
+  private TrainingPlan findOrDefine(String training, TrainingRun.Builder wanted, Set<String> lost)
       throws InterruptedException {
     List<RunDefinition> all = log.runs();
     Set<String> ids = all.stream().map(RunDefinition::id).collect(Collectors.toSet());
-    for (RunDefinition run : all.reversed()) {
+    for (TrainingPlan run : Plans.among(all).reversed()) {
       if (run.precedes(training)
           && !lost.contains(run.id())
           && wanted
@@ -72,11 +74,11 @@ record StatisticsRun(EventLog log, PrintWriter out) {
     for (int attempt = 2; ids.contains(id) || lost.contains(id); attempt++) {
       id = Histograms.idBefore(training) + "-" + attempt;
     }
-    return log.define(wanted.setRunId(id).setCreatedAt(Instant.now()).build());
+    return Plans.define(log, wanted.setRunId(id).setCreatedAt(Instant.now()).build());
   }
 
   /** Returns who has contributed, such as "3 agents". */
-  private String await(RunDefinition run) throws InterruptedException {
+  private String await(TrainingPlan run) throws InterruptedException {
     out.printf("Run %s asks all agents for statistics. This command waits for them.%n", run.id());
     try (RunView view = new RunView(log, run)) {
       awaitEnd(view.readHistory());

@@ -1,11 +1,14 @@
 package io.coppice.host;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
 import io.coppice.relay.Coalition;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
@@ -45,17 +48,17 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
    */
   public boolean continueRuns(EventLog log, List<String> leavers)
       throws IOException, InterruptedException {
-    List<RunDefinition> all = log.runs();
-    if (Roster.joined(coalition).size() < Settings.MIN_PARTNERS) {
+    List<TrainingPlan> all = Plans.all(log);
+    if (Roster.joined(coalition).size() < DefinitionRules.MIN_PARTNERS) {
       return false;
     }
-    List<RunDefinition> left =
+    List<TrainingPlan> left =
         all.stream()
             .filter(run -> !Collections.disjoint(Roster.gone(coalition, run), leavers))
             .toList();
     boolean hasFound = false;
     for (RunView view : RunView.of(log, left)) {
-      RunDefinition run = view.run();
+      TrainingPlan run = view.run();
       boolean isInterrupted =
           view.earlyEnd().filter(end -> end.getReason().equals(REASON)).isPresent()
               && all.stream().noneMatch(other -> other.lineage(all).indexOf(run.id()) > 0);
@@ -110,7 +113,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
 
   private void defineNext(EventLog log, RunView view, List<String> gone)
       throws IOException, InterruptedException {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     int next = view.lastClosedRound() + 1;
     List<String> answered =
         log.submissions(run, view.newestRound().orElseThrow().getOpenedAt().toEpochMilli()).stream()
@@ -133,7 +136,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
             false,
             false,
             List.of());
-    RunDefinition defined =
+    TrainingPlan defined =
         new RunStarter(
                 cluster,
                 Sizing.DEFAULT,

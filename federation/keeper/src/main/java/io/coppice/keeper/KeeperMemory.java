@@ -1,7 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.common.WholeFile;
-import io.coppice.run.privacy.RunKeys;
+import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
@@ -7,7 +8,7 @@ import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.Terms;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LogKeys;
@@ -63,7 +64,7 @@ public final class KeeperProgram extends Program {
     KeyPair key = UserError.reading("--key-file", () -> KeyFile.read(keyFile));
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
-    UserError.checkAtLeast("--quorum", quorum, Settings.MIN_PARTNERS);
+    UserError.checkAtLeast("--quorum", quorum, DefinitionRules.MIN_PARTNERS);
     Terms.Listed listed = Terms.Listed.of(known, quorum == null ? known.size() : quorum, List.of());
     Terms terms =
         new Terms(

@@ -1,7 +1,10 @@
 package io.coppice.keeper;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.consent.DefinitionRefusal;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
 import io.coppice.service.RestartingWorker;
@@ -50,11 +53,11 @@ public final class KeeperService extends RunService {
     if (!Files.exists(file) && wasFinished(run)) {
       return List.of();
     }
-    return List.of(
-        new RestartingWorker<>(
+    Optional<TrainingPlan> plan = Plans.of(run);
+return List.of( new RestartingWorker<>(
             "keeper-" + run.id(),
             () -> RunContext.of(run.id()),
-            () -> new RunUnblinder(log, run, identity, file, meters),
+            () -> plan.isPresent() ? new RunUnblinder(log, plan.get(), identity, file, meters) : new DefinitionRefusal(log, run, RunUnblinder.transactionalId(log, identity, run), identity.name(), identity.key().getPrivate()),
             failures));
   }
 }

@@ -1,7 +1,8 @@
 package io.coppice.keeper;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.Partner;
@@ -26,13 +27,13 @@ import java.util.stream.IntStream;
  */
 final class RoundChecks {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Predicate<Partner> isKnown;
 
   /** The partner that has vouched for each agent. */
   private final Map<String, Partner> vouching = new HashMap<>();
 
-  RoundChecks(RunDefinition run, Predicate<Partner> isKnown) {
+  RoundChecks(TrainingPlan run, Predicate<Partner> isKnown) {
     this.run = run;
     this.isKnown = isKnown;
     for (TrustedKey agent : run.definition().getTrustedKeys()) {

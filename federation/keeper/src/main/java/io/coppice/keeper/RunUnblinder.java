@@ -1,22 +1,23 @@
 package io.coppice.keeper;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.LiveVerifier;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.log.UpdateRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
-import io.coppice.run.privacy.StartModel;
-import io.coppice.run.privacy.Unblinder;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.privacy.StartModel;
+import io.coppice.protocol.privacy.Unblinder;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.view.Absence;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
@@ -52,7 +53,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private static final Duration POLL = Duration.ofMillis(250);
 
   private final EventLog log;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final KeeperIdentity identity;
   private final Path file;
   private final Meters meters;
@@ -102,7 +103,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   /**
    * @param file the keeper's memory of this run
    */
-  RunUnblinder(EventLog log, RunDefinition run, KeeperIdentity identity, Path file, Meters meters) {
+  RunUnblinder(EventLog log, TrainingPlan run, KeeperIdentity identity, Path file, Meters meters) {
     this.log = log;
     this.run = run;
     this.identity = identity;
@@ -121,12 +122,11 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     return Optional.ofNullable(refusal).or(() -> question);
   }
 
-  @Override
-  public void run() {
-    String transactionalId =
-        log.cluster().topicPrefix() + "keeper." + identity.name() + "." + run.id();
+  static String transactionalId(EventLog log, KeeperIdentity identity, RunDefinition run) { return log.cluster().topicPrefix() + "keeper." + identity.name() + "." + run.id(); }
+
+@Override public void run() {
     try (TransactionalWriter openWriter =
-            new TransactionalWriter(log.cluster(), transactionalId, run.id());
+            new TransactionalWriter(log.cluster(), transactionalId(log, identity, run), run.id());
         RunFollower openFollower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
       writer = openWriter;
       follower = openFollower;

@@ -1,10 +1,11 @@
 package io.coppice.keeper;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RunRecords;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
@@ -29,14 +30,14 @@ final class Submissions implements AutoCloseable {
 
   private static final Duration POLL = Duration.ofMillis(100);
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final RunRecords records;
   private final LogReader reader;
 
   /**
    * @param since timestamp in milliseconds; older submissions are not needed
    */
-  Submissions(EventLog log, RunDefinition run, long since, IgnoredRecord.Listener ignored) {
+  Submissions(EventLog log, TrainingPlan run, long since, IgnoredRecord.Listener ignored) {
     this.run = run;
     this.records = new RunRecords(log.serdes(), run, ignored);
     this.reader = new LogReader(log.cluster(), run.id());

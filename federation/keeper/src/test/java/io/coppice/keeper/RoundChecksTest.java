@@ -1,8 +1,9 @@
 package io.coppice.keeper;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
@@ -32,12 +33,12 @@ class RoundChecksTest {
   private final Map<ByteBuffer, UpdateSubmitted> submissions = new HashMap<>();
   private final List<Contributor> contributors = new ArrayList<>();
 
-  private RunDefinition run(String... agents) {
+  private TrainingPlan run(String... agents) {
     TreeMap<String, ByteBuffer> keys = new TreeMap<>();
     for (String agent : agents) {
       keys.put(agent, Signatures.encode(Signatures.newKeyPair().getPublic()));
     }
-    return RunDefinition.of(partners.makePrivate(Definitions.run("run"), keys).build(), 0);
+    return TrainingPlan.of(partners.makePrivate(Definitions.run("run"), keys).build(), 0);
   }
 
   private void contributes(String agent, String runId, int round, ByteBuffer start) {
@@ -66,7 +67,7 @@ class RoundChecksTest {
     }
   }
 
-  private String refusal(RunDefinition run, Map<String, ByteBuffer> known) {
+  private String refusal(TrainingPlan run, Map<String, ByteBuffer> known) {
     ContributorsNamed named =
         new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
     return new RoundChecks(run, one -> one.getPublicKey().equals(known.get(one.getName())))
@@ -102,7 +103,7 @@ class RoundChecksTest {
     contribute("a", "b", "c");
     TrainingRun definition = run("a", "b", "c").definition();
     definition.getTrustedKeys().get(1).setVoucher(definition.getTrustedKeys().get(0).getVoucher());
-    assertThat(refusal(RunDefinition.of(definition, 0), partners.known()))
+    assertThat(refusal(TrainingPlan.of(definition, 0), partners.known()))
         .contains("only 2 known partners");
   }
 
@@ -133,12 +134,12 @@ class RoundChecksTest {
     submissions
         .values()
         .forEach(one -> one.getBlinding().setEncapsulations(List.of(START, START, START)));
-    assertThat(refusal(RunDefinition.of(definition, 0), partners.known())).isEmpty();
+    assertThat(refusal(TrainingPlan.of(definition, 0), partners.known())).isEmpty();
     submissions
         .get(contributors.getLast().getSubmissionDigest())
         .getBlinding()
         .setEncapsulations(List.of(START, ByteBuffer.allocate(0), START));
-    assertThat(refusal(RunDefinition.of(definition, 0), partners.known()))
+    assertThat(refusal(TrainingPlan.of(definition, 0), partners.known()))
         .isEqualTo("agent c has blinded its update for other keepers");
   }
 

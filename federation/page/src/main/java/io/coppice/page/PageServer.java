@@ -3,7 +3,7 @@ package io.coppice.page;
 import io.coppice.common.user.UserError;
 import io.coppice.page.live.LiveLog;
 import io.coppice.page.web.PageAccess;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
 import io.micronaut.http.server.netty.NettyEmbeddedServer;

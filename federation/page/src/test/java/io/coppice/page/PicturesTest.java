@@ -1,5 +1,7 @@
 package io.coppice.page;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.microsoft.playwright.Browser;
@@ -8,8 +10,8 @@ import com.microsoft.playwright.Page;
 import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.awt.image.DataBuffer;
@@ -79,7 +81,7 @@ class PicturesTest {
         EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
         PageServer server =
             new PageServer(EventLog.of(cluster.config()), PageAccess.local(), "127.0.0.1", 0)) {
-      RunDefinition run = EventLog.of(cluster.config()).find(Optional.empty()).orElseThrow();
+      TrainingPlan run = Plans.find(EventLog.of(cluster.config()), Optional.empty()).orElseThrow();
       String address = server.address() + "/#/run/" + run.id();
       for (ColorScheme scheme : List.of(ColorScheme.LIGHT, ColorScheme.DARK)) {
         try (BrowserContext context = context(chromium, scheme, 1280, 760)) {

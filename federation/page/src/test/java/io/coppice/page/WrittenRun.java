@@ -1,11 +1,13 @@
 package io.coppice.page;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CloseReason;
@@ -42,7 +44,7 @@ final class WrittenRun implements AutoCloseable {
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   private final EventLog log;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final RunState state;
   private final Map<String, Long> weights = new HashMap<>();
   private final TransactionalWriter writer;
@@ -52,7 +54,7 @@ final class WrittenRun implements AutoCloseable {
   /** Defines a run and writes everything up to its first round. */
   WrittenRun(EventLog log, TrainingRun definition) throws InterruptedException {
     this.log = log;
-    this.run = log.define(definition);
+    this.run = Plans.define(log, definition);
     this.state = new RunState(run);
     this.writer = new TransactionalWriter(log.cluster(), "test-" + run.id(), run.id());
     write(
@@ -62,7 +64,7 @@ final class WrittenRun implements AutoCloseable {
         });
   }
 
-  RunDefinition run() {
+  TrainingPlan run() {
     return run;
   }
 

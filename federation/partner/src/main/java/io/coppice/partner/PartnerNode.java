@@ -1,5 +1,7 @@
 package io.coppice.partner;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
@@ -33,16 +35,16 @@ import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
 import io.coppice.partner.trainer.TrainerWorkload;
 import io.coppice.run.AgentData;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.privacy.Voucher;
-import io.coppice.run.relay.Invitation;
-import io.coppice.run.relay.Membership;
-import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.relay.RelayException;
-import io.coppice.run.relay.RelayTransport;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.Voucher;
+import io.coppice.protocol.relay.Invitation;
+import io.coppice.protocol.relay.Membership;
+import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.protocol.relay.RelayException;
+import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.LogKeys;
@@ -272,10 +274,10 @@ public final class PartnerNode implements AutoCloseable {
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
         boolean wasOpen = Questions.askNoise(home, approver, say);
-        return new Questions(home, log, approver, say).askAbout(log.runs()) || wasOpen;
+        return new Questions(home, log, approver, say).askAbout(Plans.all(log)) || wasOpen;
       }
       try (PartnerNode node = open()) {
-        return node.questions.askAbout(node.log.runs());
+        return node.questions.askAbout(Plans.all(node.log));
       }
     }
 
@@ -643,7 +645,7 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     @Override
-    public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
+    public Optional<ExpectedSchema> schemaFor(TrainingPlan run) throws InterruptedException {
       if (consent.state().isWithdrawn()) {
         return Optional.empty(); // the run is refused, so it must not cause a reading
       }
@@ -671,11 +673,11 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     @Override
-    public AgentData samplesFor(RunDefinition run) throws InterruptedException {
+    public AgentData samplesFor(TrainingPlan run) throws InterruptedException {
       sayOnce(run.digest(), Diagnostic.info(announcement(run) + " " + data.aboutAge()));
       detail("Its preprocessing is in " + home.file(PreprocessingConsent.file(run)) + ".");
       if (run.hasDifferentialPrivacy()) {
-        detail(String.join(" ", PrivacyGuarantee.of(run, log::runs).promise()));
+        detail(String.join(" ", PrivacyGuarantee.of(run, () -> Plans.all(log)).promise()));
         // Now, because the earlier run may be archived as soon as this one ends.
         new Provenance(home, log)
             .doubt(run)
@@ -687,7 +689,7 @@ public final class PartnerNode implements AutoCloseable {
             .ifPresent(line -> sayOnce(line.text(), line));
       }
       run.continuesFrom()
-          .flatMap(from -> log.find(Optional.of(from.getRun())))
+          .flatMap(from -> Plans.find(log, Optional.of(from.getRun())))
           .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
           .ifPresent(line -> sayOnce(line.isWarning() ? line.code() : line.text(), line));
       return data.samplesFor(run);
@@ -695,7 +697,7 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /** The one line about a run that asks nothing. */
-  private static String announcement(RunDefinition run) {
+  private static String announcement(TrainingPlan run) {
     String privacy =
         run.hasDifferentialPrivacy()
             ? "with differential privacy (epsilon %s)"
@@ -818,7 +820,7 @@ public final class PartnerNode implements AutoCloseable {
             List.of(
                 invited, keeper.faults(), agent.faults(), open, home.answer(PartnerHome.NO_PEOPLE));
         if (!now.equals(askedAbout)) {
-          questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
+          questions.askAbout(Plans.all(log).stream().filter(run -> open.contains(run.id())).toList());
           askedAbout = now;
         }
       } catch (RelayException e) {

@@ -1,5 +1,8 @@
 package io.coppice.partner;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Budget;
@@ -14,12 +17,12 @@ import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RunConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.relay.KeyWords;
-import io.coppice.run.relay.NoiseTerms;
-import io.coppice.run.relay.RelayTransport;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.relay.KeyWords;
+import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
@@ -103,7 +106,7 @@ final class Questions {
   /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
   void askFirst(boolean allowsOpenRuns, boolean hasTrainer) throws InterruptedException {
     if (!home.hasConsented()) {
-      Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : Settings.MIN_PARTNERS);
+      Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS);
       Set<Partner> former = former(partners);
       if (!isYes(keyCheck(partners, former))) {
         throw UserError.failed(
@@ -141,7 +144,7 @@ final class Questions {
     for (List<String> told = List.of(); ; Thread.sleep(Duration.ofSeconds(1))) {
       List<String> invited = invited();
       Optional<Set<Partner>> found =
-          unfinished(log.runs()).stream()
+          unfinished(Plans.all(log)).stream()
               .map(state -> state.run().partners())
               .findFirst()
               .or(() -> joined(invited, least));
@@ -163,7 +166,7 @@ final class Questions {
    *
    * @return whether there was a question
    */
-  boolean askAbout(List<RunDefinition> runs) {
+  boolean askAbout(List<TrainingPlan> runs) {
     int before = asked.size();
     if (wasWithdrawn && consent.state().isWithdrawn()) {
       Question renewal = new Question.Renewal();
@@ -177,8 +180,7 @@ final class Questions {
           });
     }
     askNoPeople();
-    for (RunState state : unfinished(runs)) {
-      RunDefinition run = state.run();
+    for (RunState state : unfinished(runs)) { TrainingPlan run = runs.get(runs.indexOf(state.run()));
       settle(run, new RunFacts.Review());
       summed(state).ifPresent(partners -> settle(run, new RunFacts.Sum(partners)));
       if (continuesStrangers(run)) {
@@ -186,14 +188,14 @@ final class Questions {
       }
     }
     // A newcomer calls before its first run, so the others need its words now.
-    joined(invited(), Settings.MIN_PARTNERS)
+    joined(invited(), DefinitionRules.MIN_PARTNERS)
         .filter(all -> !areKnown(all))
         .ifPresent(this::askPartners);
     return asked.size() > before;
   }
 
   /** One answer may lead to the next question. */
-  private void settle(RunDefinition run, RunFacts step) {
+  private void settle(TrainingPlan run, RunFacts step) {
     int before = -1;
     while (asked.size() > before && consent.decide(run, step) instanceof Ask ask) {
       before = asked.size();
@@ -246,7 +248,7 @@ final class Questions {
         });
   }
 
-  private void askKeepers(RunDefinition run, Set<Partner> keepers) {
+  private void askKeepers(TrainingPlan run, Set<Partner> keepers) {
     askOnce(
         List.of(Subject.KEEPERS, keepers),
         new Question.Keepers(run.id(), names(keepers)),
@@ -257,7 +259,7 @@ final class Questions {
         });
   }
 
-  private void askPreprocessing(RunDefinition run) {
+  private void askPreprocessing(TrainingPlan run) {
     Question.Preprocessing question = preprocessing(run);
     // After a column was closed, the same preprocessing is a new question.
     List<?> differences = consent.state().preprocessing().differences(run);
@@ -267,14 +269,14 @@ final class Questions {
         yes -> consent.remember(run, yes));
   }
 
-  private Question.Preprocessing preprocessing(RunDefinition run) {
+  private Question.Preprocessing preprocessing(TrainingPlan run) {
     return new Question.Preprocessing(
         run.id(),
         consent.state().preprocessing().changes(run),
         home.file(PreprocessingConsent.file(run)));
   }
 
-  private void askNetwork(RunDefinition run, ConsentState state) {
+  private void askNetwork(TrainingPlan run, ConsentState state) {
     boolean isUnverified =
         state.runs().concerns(run, state.terms()).contains(RunConsent.Concern.WEIGHTS);
     askOnce(
@@ -283,7 +285,7 @@ final class Questions {
         yes -> consent.rememberRun(run, yes));
   }
 
-  private void askRecipe(RunDefinition run) {
+  private void askRecipe(TrainingPlan run) {
     ConsentState state = consent.state();
     // Noise alone has covered the differences of histograms, but a yes also covers the training.
     boolean showsPreprocessing =
@@ -300,7 +302,7 @@ final class Questions {
         yes -> consent.rememberRun(run, yes));
   }
 
-  private void askLimit(RunDefinition run) {
+  private void askLimit(TrainingPlan run) {
     String neededLimit = consent.state().runs().neededLimit(run).orElseThrow();
     double needed = Double.parseDouble(neededLimit);
     askOnce(
@@ -354,18 +356,18 @@ final class Questions {
         partner, _ -> KeyWords.of(partner.getName(), partner.getPublicKey()));
   }
 
-  private List<RunState> unfinished(List<RunDefinition> runs) {
+  private List<RunState> unfinished(List<TrainingPlan> runs) {
     return log.states(runs.stream().filter(run -> home.isAmong(run.partners())).toList()).stream()
         .filter(state -> !state.isOver())
         .toList();
   }
 
   /** Whether a run descends from partners who came and went while this one was away. */
-  private boolean continuesStrangers(RunDefinition run) {
+  private boolean continuesStrangers(TrainingPlan run) {
     if (run.continuesFrom().isEmpty()) {
       return false;
     }
-    List<RunDefinition> all = log.runs();
+    List<TrainingPlan> all = Plans.all(log);
     List<String> lineage = run.lineage(all);
     return all.stream().anyMatch(one -> lineage.contains(one.id()) && !areKnown(one.partners()));
   }
@@ -381,8 +383,7 @@ final class Questions {
         .filter(all -> all.size() >= Math.max(invited.size(), least));
   }
 
-  private static Optional<Set<Partner>> summed(RunState state) {
-    RunDefinition run = state.run();
+  private static Optional<Set<Partner>> summed(RunState state) { RunDefinition run = state.run();
     return state
         .named()
         .map(

@@ -3,7 +3,7 @@ package io.coppice.partner;
 import io.coppice.consent.RunConsent;
 import io.coppice.data.Notation;
 import io.coppice.planner.Recipe;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;

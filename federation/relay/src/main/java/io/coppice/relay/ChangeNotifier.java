@@ -1,8 +1,8 @@
 package io.coppice.relay;
 
-import io.coppice.run.log.LogTail;
-import io.coppice.run.log.Place;
-import io.coppice.run.relay.Wire;
+import io.coppice.protocol.log.LogTail;
+import io.coppice.protocol.log.Place;
+import io.coppice.protocol.relay.Wire;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import java.time.Duration;

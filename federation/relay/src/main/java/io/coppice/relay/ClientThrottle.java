@@ -5,7 +5,7 @@ import static java.util.Comparator.comparingInt;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.coppice.common.Caches;
-import io.coppice.run.relay.RelayClient;
+import io.coppice.protocol.relay.RelayClient;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

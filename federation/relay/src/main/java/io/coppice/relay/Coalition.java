@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
-import io.coppice.run.relay.Invitation;
-import io.coppice.run.relay.Membership;
+import io.coppice.protocol.relay.Invitation;
+import io.coppice.protocol.relay.Membership;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.keys.KeyFile;

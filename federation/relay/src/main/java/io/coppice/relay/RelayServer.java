@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.user.UserError;
 import io.coppice.relay.Partners.Partner;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.Transport;
-import io.coppice.run.relay.RelayClient;
-import io.coppice.run.relay.Wire;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.Transport;
+import io.coppice.protocol.relay.RelayClient;
+import io.coppice.protocol.relay.Wire;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;

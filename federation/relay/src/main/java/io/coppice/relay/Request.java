@@ -2,8 +2,8 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.run.relay.RelayClient;
-import io.coppice.run.relay.Wire;
+import io.coppice.protocol.relay.RelayClient;
+import io.coppice.protocol.relay.Wire;
 import io.micronaut.http.HttpRequest;
 import io.micronaut.http.server.netty.NettyHttpRequest;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
-import io.coppice.run.relay.Wire;
-import io.coppice.run.relay.Wire.Written;
+import io.coppice.protocol.relay.Wire;
+import io.coppice.protocol.relay.Wire.Written;
 import java.io.IOException;
 import java.io.SequenceInputStream;
 import java.nio.file.Path;

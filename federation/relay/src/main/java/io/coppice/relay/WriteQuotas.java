@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogReader.Entry;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;

@@ -1,9 +1,10 @@
 package io.coppice.pruning.service;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
@@ -30,7 +31,7 @@ final class EarlyStopping {
   /** A model is cut when its density has fallen to this share. */
   private static final double CUT = 0.95;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final int patience;
 
   /** Until this round, the model is larger than what the run is for. */
@@ -48,7 +49,7 @@ final class EarlyStopping {
   private int lastProgress;
   private boolean ended;
 
-  EarlyStopping(RunDefinition run) {
+  EarlyStopping(TrainingPlan run) {
     this.run = run;
     this.patience = run.definition().getEvaluation().getPatience();
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());

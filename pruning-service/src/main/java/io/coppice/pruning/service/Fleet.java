@@ -1,9 +1,10 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
@@ -26,7 +27,7 @@ final class Fleet {
    * Each agent's newest join, in ascending order of agent ids. Anybody can write one, so only those
    * with the key that the ledger accepted count.
    */
-  static Collection<AgentJoined> of(EventLog log, RunDefinition run) {
+  static Collection<AgentJoined> of(EventLog log, TrainingPlan run) {
     Map<String, Agent> accepted = log.stateWithAgents(run).agents();
     SortedMap<String, AgentJoined> newest = new TreeMap<>();
     log.read(run, Topic.AGENTS, run.since(), entry -> take(entry, log, run, accepted, newest));
@@ -36,7 +37,7 @@ final class Fleet {
   private static void take(
       LogReader.Entry entry,
       EventLog log,
-      RunDefinition run,
+      TrainingPlan run,
       Map<String, Agent> accepted,
       SortedMap<String, AgentJoined> newest) {
     if (entry.value() == null) {

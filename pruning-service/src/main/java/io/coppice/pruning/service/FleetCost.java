@@ -1,9 +1,10 @@
 package io.coppice.pruning.service;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.pruning.CostModel;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
@@ -39,7 +40,7 @@ final class FleetCost {
    * @param fleet the newest joins; those without a valid profile do not count
    * @return empty if no agent has a valid profile
    */
-  static Optional<CostCoefficients> of(RunDefinition run, Collection<AgentJoined> fleet) {
+  static Optional<CostCoefficients> of(TrainingPlan run, Collection<AgentJoined> fleet) {
     List<CostModel> measured = new ArrayList<>();
     for (AgentJoined agent : fleet) {
       CostProfile profile = agent.getCostProfile();

@@ -4,7 +4,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.micronaut.MicronautProgram;
 import io.micrometer.core.instrument.MeterRegistry;

@@ -1,9 +1,11 @@
 package io.coppice.pruning.service;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LogKeys;
@@ -47,7 +49,7 @@ public final class PruningService extends RunService {
      * Returns the reader of a run's test data, which the evaluator preprocesses; empty if this
      * instance does not evaluate the run.
      */
-    Optional<Supplier<Dataset>> of(RunDefinition run);
+    Optional<Supplier<Dataset>> of(TrainingPlan run);
 
     /** Gives every run this test set. Without one, no run is evaluated. */
     static TestData always(Optional<Dataset> test) {
@@ -86,9 +88,14 @@ public final class PruningService extends RunService {
     return new Health(true, ready && faults().isEmpty(), super.health().details(), faults());
   }
 
-  /** None if this instance does not have the run's policy. */
+  /** Returns no workers if this instance refuses the definition, or lacks its policy. */
   @Override
-  protected List<RestartingWorker<?>> workers(RunDefinition run) {
+  protected List<RestartingWorker<?>> workers(RunDefinition defined) {
+Plans.refusal(defined).ifPresent(LOG::error);
+return Plans.of(defined).map(this::workersOf).orElse(List.of());
+}
+
+private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
     try (RunContext _ = RunContext.of(run.id())) {
       MaskPolicy.named(run.definition().getPruning().getPolicy());
       LOG.info("run {}: looking after it", run.id());
@@ -113,7 +120,7 @@ public final class PruningService extends RunService {
   }
 
   private RestartingWorker<RunWorker> worker(
-      String task, RunDefinition run, Supplier<RunWorker> work) {
+      String task, TrainingPlan run, Supplier<RunWorker> work) {
     return new RestartingWorker<>(task + run.id(), () -> RunContext.of(run.id()), work, failures);
   }
 

@@ -1,12 +1,13 @@
 package io.coppice.pruning.service;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
 import io.coppice.pruning.CostModel;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -78,7 +79,7 @@ final class RunPublisher extends RunWorker {
   private record Due(
       RoundClosed closed, Mask mask, PruningDecision decision, CostCoefficients cost) {}
 
-  RunPublisher(EventLog log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
+  RunPublisher(EventLog log, TrainingPlan run, PruningMetrics metrics, Semaphore historyReaders) {
     super(log, run, metrics, historyReaders);
     this.decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
   }
@@ -209,7 +210,7 @@ final class RunPublisher extends RunWorker {
     CostModel cost =
         published != null
             ? run.cost(published)
-            : measured.map(RunDefinition::cost).orElseGet(run::cost);
+            : measured.map(TrainingPlan::cost).orElseGet(run::cost);
     long start = System.nanoTime();
     PruningDecision decision = decider.decide(round.outcome(run, cost));
     metrics.decided(run.id(), System.nanoTime() - start);

@@ -1,10 +1,11 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.model.RunFollower;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
@@ -34,7 +35,7 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
   private static final Logger LOG = LoggerFactory.getLogger(RunWorker.class);
 
   final EventLog log;
-  final RunDefinition run;
+  final TrainingPlan run;
   final PruningMetrics metrics;
   private final Semaphore historyReaders;
   private boolean readsHistory;
@@ -45,7 +46,7 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
   /**
    * @param historyReaders shared by all workers of the instance
    */
-  RunWorker(EventLog log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
+  RunWorker(EventLog log, TrainingPlan run, PruningMetrics metrics, Semaphore historyReaders) {
     this.log = log;
     this.run = run;
     this.metrics = metrics;

@@ -1,12 +1,13 @@
 package io.coppice.pruning.service;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.planner.Overrides;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvaluationRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import java.util.Collections;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class EarlyStoppingTest {
 
   private static Optional<String> take(
-      EarlyStopping patience, RunDefinition run, int round, int right) {
+      EarlyStopping patience, TrainingPlan run, int round, int right) {
     List<Integer> correct = List.of(right, right, right);
     ClassMetrics answers =
         new ClassMetrics(List.of(50, 50, 50), List.of(50, 50, 50), correct, OptionalDouble.empty());
@@ -34,7 +35,7 @@ class EarlyStoppingTest {
     TrainingRun.Builder draft = Definitions.run("run").setRounds(100);
     draft.getPruning().setPolicy("iterative");
     draft.getEvaluation().setPatience(10);
-    RunDefinition run = RunDefinition.of(draft.build(), 0);
+    TrainingPlan run = TrainingPlan.of(draft.build(), 0);
     EarlyStopping patience = new EarlyStopping(run);
     for (int round = 0; round <= 40; round += 5) {
       assertThat(take(patience, run, round, 45)).isEmpty();
@@ -66,7 +67,7 @@ class EarlyStoppingTest {
   void stopsAtTheRightRound(String story, String policy, String evaluations, int expected) {
     Overrides draft =
         new Overrides().set("rounds=100").set("evaluation.patience=15").withPolicy(policy);
-    RunDefinition run = RunDefinition.of(draft.set("model.classes=3").complete().build(), 0);
+    TrainingPlan run = TrainingPlan.of(draft.set("model.classes=3").complete().build(), 0);
     EarlyStopping stopping = new EarlyStopping(run);
     List<Integer> samples = List.of(100, 100, 100);
     double loss = 0.5;

@@ -1,8 +1,9 @@
 package io.coppice.pruning.service;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
@@ -49,7 +50,7 @@ class FleetCostTest {
 
   @Test
   void theOrderOfTheAgentsMakesNoDifference() {
-    RunDefinition run = run(0.5);
+    TrainingPlan run = run(0.5);
     assertThat(FleetCost.of(run, fleet.reversed())).isEqualTo(FleetCost.of(run, fleet));
   }
 
@@ -77,10 +78,10 @@ class FleetCostTest {
         "run", agent, Instant.EPOCH, 1, 1L, profile, ByteBuffer.allocate(0), null);
   }
 
-  private static RunDefinition run(double fleetQuantile) {
+  private static TrainingPlan run(double fleetQuantile) {
     TrainingRun.Builder run = Definitions.run("run");
     run.getCost().setFleetQuantile(fleetQuantile);
     run.getEncoding().setAggregate(TensorEncoding.BFLOAT16);
-    return RunDefinition.of(run.build(), 0);
+    return TrainingPlan.of(run.build(), 0);
   }
 }

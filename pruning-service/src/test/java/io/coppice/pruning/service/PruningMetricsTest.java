@@ -2,8 +2,8 @@ package io.coppice.pruning.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.schemas.RoundEvaluated;
 import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MockClock;

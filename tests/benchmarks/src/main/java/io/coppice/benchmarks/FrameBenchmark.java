@@ -8,7 +8,7 @@ import ai.onnxruntime.OrtSession.SessionOptions;
 import io.coppice.engine.CpuClock;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;

@@ -1,24 +1,26 @@
 package io.coppice.benchmarks;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.UpdateShape;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.log.UpdateRecords;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.Unblinder;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
@@ -58,7 +60,7 @@ final class GeneratedRun implements AutoCloseable {
   private final Map<String, KeeperKeys> published = new HashMap<>();
   private final Map<String, Blinding> blindings = new HashMap<>();
   private final LogSerdes serdes;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final TransactionalWriter writer;
   private final Basis basis;
   private final List<String> agents;
@@ -218,9 +220,9 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   /** Defines a run as an operator would, and publishes its mask. */
-  static RunDefinition define(EventLog log, String id, Overrides given)
+  static TrainingPlan define(EventLog log, String id, Overrides given)
       throws InterruptedException {
-    RunDefinition run = log.define(RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
+    TrainingPlan run = Plans.define(log, RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
       writer.begin();
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), fullMask(run));
@@ -229,7 +231,7 @@ final class GeneratedRun implements AutoCloseable {
     return run;
   }
 
-  private static MaskPublished fullMask(RunDefinition run) {
+  private static MaskPublished fullMask(TrainingPlan run) {
     Mask full = Mask.full(run.layout());
     MaskPublished mask =
         MaskPublished.newBuilder()
@@ -247,7 +249,7 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   static UpdateRecords update(
-      RunDefinition run, Basis basis, String agent, float[] delta, KeyPair key) {
+      TrainingPlan run, Basis basis, String agent, float[] delta, KeyPair key) {
     Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
     UpdateSubmitted submission = submission(run, basis.getFirstRound(), agent);
     submission.setBasis(basis);
@@ -259,13 +261,13 @@ final class GeneratedRun implements AutoCloseable {
         key.getPrivate());
   }
 
-  static UpdateSubmitted submission(RunDefinition run, int round, String agent) {
+  static UpdateSubmitted submission(TrainingPlan run, int round, String agent) {
     long weight = run.isPrivate() && !run.keepers().contains(agent) ? run.samplesPerRound() : 1;
     return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(weight).build();
   }
 
   /** The basis of updates before any round is open. */
-  static Basis basis(RunDefinition run) {
+  static Basis basis(TrainingPlan run) {
     ByteBuffer none = ByteBuffer.allocate(0);
     return new Basis(
         ContentDigest.of(run.definition()), none, fullMask(run).getDigest(), none, -1, none);

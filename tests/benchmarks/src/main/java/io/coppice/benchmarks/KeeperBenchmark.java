@@ -1,14 +1,15 @@
 package io.coppice.benchmarks;
 
-import io.coppice.engine.aggregation.IntegerSum;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.UpdateShape;
-import io.coppice.run.log.UpdateRecords;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.Unblinder;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
@@ -50,14 +51,14 @@ public class KeeperBenchmark {
   private final Map<String, RunKeys> keys = new HashMap<>();
   private final Map<String, KeeperKeys> published = new HashMap<>();
   private final List<UpdateSubmitted> submissions = new ArrayList<>();
-  private RunDefinition run;
+  private TrainingPlan run;
   private ByteBuffer update;
   private IntegerSum sum;
 
   @Setup
   public void submit() {
     run =
-        RunDefinition.of(
+        TrainingPlan.of(
             LocalPartners.join(
                     new Overrides()
                         .set("privacy=true")

@@ -1,17 +1,18 @@
 package io.coppice.benchmarks;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayProgram;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.privacy.Voucher;
-import io.coppice.run.relay.Invitation;
-import io.coppice.run.relay.Membership;
-import io.coppice.run.relay.RelayClient;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.protocol.privacy.Voucher;
+import io.coppice.protocol.relay.Invitation;
+import io.coppice.protocol.relay.Membership;
+import io.coppice.protocol.relay.RelayClient;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
@@ -145,7 +146,7 @@ public final class RelayLoad {
     // Java compiles what runs often. In early rounds, that takes more time than the work.
     int rounds = size.rounds() / 2;
     // Each input has two parameters, which are two bytes each in an update.
-    RunDefinition run =
+    TrainingPlan run =
         GeneratedRun.define(
             log,
             "benchmark",
@@ -247,7 +248,7 @@ public final class RelayLoad {
     return ways;
   }
 
-  private void takePart(RunDefinition run, String id, ClusterConfig way, Semaphore joining) {
+  private void takePart(TrainingPlan run, String id, ClusterConfig way, Semaphore joining) {
     float[] delta = run.initialParameters();
     Basis basis = GeneratedRun.basis(run);
     LogSerdes serdes = EventLog.of(way).serdes();

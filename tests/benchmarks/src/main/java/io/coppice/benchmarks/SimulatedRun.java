@@ -1,28 +1,29 @@
 package io.coppice.benchmarks;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Preconditions;
-import io.coppice.engine.aggregation.IntegerSum;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.LocalPartners;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.ledger.ShardSum;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
@@ -53,9 +54,9 @@ final class SimulatedRun {
    * @param rounds that were closed
    * @param uploadBytes of one agent's values in all rounds, without signatures and keys
    */
-  record Result(RunDefinition run, RunModel model, RunModel last, int rounds, long uploadBytes) {}
+  record Result(TrainingPlan run, RunModel model, RunModel last, int rounds, long uploadBytes) {}
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final RandomGenerator random;
   private final ModelFold fold;
   private final ValidationCurve validation;
@@ -67,7 +68,7 @@ final class SimulatedRun {
    * @param random draws noise and rounding. Agents draw their batches in secret, as in a real run
    * @throws IllegalArgumentException if the run is open, or imports its network
    */
-  SimulatedRun(RunDefinition run, RandomGenerator random) {
+  SimulatedRun(TrainingPlan run, RandomGenerator random) {
     Preconditions.checkArgument(
         run.isPrivate() && run.definition().getModel() == null,
         "Only private runs of built-in networks are simulated.");

@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.Partitioners;
@@ -7,7 +8,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.Scores;
 import io.coppice.partner.models.Personalisation;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +31,7 @@ record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
    * @param maxRows each site uses at most this many of its rows, evenly spaced
    */
   static SiteScores of(
-      RunDefinition run, TrainedModel common, Dataset train, Dataset test, int maxRows) {
+      TrainingPlan run, TrainedModel common, Dataset train, Dataset test, int maxRows) {
     Map<String, int[]> trainRows = Partitioners.parse("by:site").sites(train);
     Dataset tested = run.preprocess(test);
     Map<String, int[]> testRows = Partitioners.parse("by:site").sites(tested);
@@ -73,7 +74,7 @@ record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
   }
 
   private static Optional<Personalisation> personalise(
-      RunDefinition run, TrainedModel common, Dataset own) {
+      TrainingPlan run, TrainedModel common, Dataset own) {
     try {
       return Optional.of(
           Personalisation.of(

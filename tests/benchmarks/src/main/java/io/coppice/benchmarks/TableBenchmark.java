@@ -1,5 +1,7 @@
 package io.coppice.benchmarks;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
@@ -15,8 +17,8 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.algorithm.statistics.Histograms;
@@ -148,7 +150,7 @@ public final class TableBenchmark implements Callable<Integer> {
         sites.stream()
             .filter(rows -> !epsilon.equals("none") || rows.length >= DisclosureLimits.MIN_SAMPLES)
             .count();
-    return (int) Math.min(large, DefinitionValidator.MAX_KEEPERS);
+    return (int) Math.min(large, DefinitionRules.MAX_KEEPERS);
   }
 
   private void printRow(LocalData.Options table, int partners, String epsilon)
@@ -198,7 +200,7 @@ public final class TableBenchmark implements Callable<Integer> {
             .collect(Collectors.joining("; ")));
   }
 
-  private Map<Integer, SiteScores> sites(RunDefinition run, TrainedModel common, Path table) {
+  private Map<Integer, SiteScores> sites(TrainingPlan run, TrainedModel common, Path table) {
     return siteRows.stream()
         .collect(
             Collectors.toMap(
@@ -271,11 +273,11 @@ public final class TableBenchmark implements Callable<Integer> {
     List<AgentData> shares = data.share(data.plan().definition());
     Optional<TrainingRun> histograms = data.plan().statistics();
     if (histograms.isPresent()) {
-      RunDefinition counting = RunDefinition.of(histograms.get(), 0);
+      TrainingPlan counting = TrainingPlan.of(histograms.get(), 0);
       RunModel counts = new SimulatedRun(counting, random).train(shares).model();
       data.take(Histograms.read(counting, SumAlgorithm.totals(counting, counts)));
     }
-    return new SimulatedRun(RunDefinition.of(data.plan().definition(), 0), random).train(shares);
+    return new SimulatedRun(TrainingPlan.of(data.plan().definition(), 0), random).train(shares);
   }
 
   private static double mean(List<TableScore> scores, ToDoubleFunction<TableScore> figure) {

@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -11,7 +12,7 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import java.util.List;
 import java.util.Map;
@@ -54,7 +55,7 @@ record TableScore(
       SimulatedRun.Result result,
       Dataset test,
       Function<TrainedModel, Map<Integer, SiteScores>> sites) {
-    RunDefinition run = result.run();
+    TrainingPlan run = result.run();
     RunModel last = result.model();
     TrainedModel model =
         CompactModel.of(

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.coppice.benchmarks.TrafficBenchmark.Count;
 import io.coppice.benchmarks.TrafficBenchmark.Way;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogReader;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogReader;
 import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.regex.Pattern;

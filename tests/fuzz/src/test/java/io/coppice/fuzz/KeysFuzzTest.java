@@ -1,15 +1,16 @@
 package io.coppice.fuzz;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.Unblinder;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.Unblinder;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;
@@ -48,8 +49,8 @@ class KeysFuzzTest {
   private static final Partners PARTNERS = new Partners(KEEPER);
   private static final KeyPair IDENTITY = PARTNERS.key(KEEPER);
   private static final ByteBuffer KEY = Signatures.encode(IDENTITY.getPublic());
-  private static final RunDefinition RUN =
-      RunDefinition.of(
+  private static final TrainingPlan RUN =
+      TrainingPlan.of(
           PARTNERS.makePrivate(Definitions.run("run"), new TreeMap<>(Map.of("agent", KEY))).build(),
           0);
   private static final RunKeys SECRETS = RunKeys.create();

@@ -1,20 +1,21 @@
 package io.coppice.fuzz;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.sun.management.ThreadMXBean;
 import io.coppice.aggregator.shards.ShardChecks;
 import io.coppice.audit.bundle.BundleEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Admission;
-import io.coppice.run.ledger.PrunerChoice;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.ShardSum;
-import io.coppice.run.ledger.ShardValues;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Admission;
+import io.coppice.protocol.ledger.PrunerChoice;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.ShardSum;
+import io.coppice.protocol.ledger.ShardValues;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunStatus;
@@ -116,11 +117,11 @@ class RecordsFuzzTest {
   }
 
   /** A real run, whose records are the seeds. */
-  private record Run(RunDefinition definition, MaskPublished mask, List<Entry> entries) {
+  private record Run(TrainingPlan definition, MaskPublished mask, List<Entry> entries) {
     static Run read(String name) {
       String bundle = "core/audit/src/test/resources/bundles/" + name;
       try (BundleEvidence evidence = BundleEvidence.open(Repository.file(bundle))) {
-        RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
+        TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
         List<Entry> entries = new ArrayList<>();
         for (Topic topic : TOPICS) {
           evidence.forEach(run, topic, SpecificRecord.class, (at, _) -> entries.add(entry(at)));
@@ -139,7 +140,7 @@ class RecordsFuzzTest {
       return new Entry(record.topic(), 0, record.offset(), record.timestamp(), record.key(), value);
     }
 
-    private static Entry absence(RunDefinition run) {
+    private static Entry absence(TrainingPlan run) {
       AgentAbsent absent =
           Absence.of(run, "agent-0", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate());
       byte[] value = SERDES.metrics.serialize("", new MetricEntry(run.id(), absent));
@@ -240,7 +241,7 @@ class RecordsFuzzTest {
     }
   }
 
-  private static void join(RunDefinition run, AgentJoined joined) {
+  private static void join(TrainingPlan run, AgentJoined joined) {
     RunState state = new RunState(run);
     if (joined.getKeeperKeys() != null) {
       state.refusal(joined.getAgentId(), joined.getKeeperKeys());
@@ -263,7 +264,7 @@ class RecordsFuzzTest {
   }
 
   private static void admit(Run run, UpdateSubmitted submission) {
-    RunDefinition definition = run.definition();
+    TrainingPlan definition = run.definition();
     definition
         .trustedKey(submission.getAgentId())
         .ifPresent(key -> Signatures.isSignedBy(submission, key));

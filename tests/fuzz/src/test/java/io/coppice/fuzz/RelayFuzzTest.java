@@ -1,5 +1,7 @@
 package io.coppice.fuzz;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,13 +10,13 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.Voucher;
-import io.coppice.run.relay.Invitation;
-import io.coppice.run.relay.Membership;
-import io.coppice.run.relay.RelayClient;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.Voucher;
+import io.coppice.protocol.relay.Invitation;
+import io.coppice.protocol.relay.Membership;
+import io.coppice.protocol.relay.RelayClient;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.LogKeys;
@@ -79,7 +81,7 @@ class RelayFuzzTest {
 
   private static EmbeddedCluster cluster;
   private static EventLog log;
-  private static RunDefinition run;
+  private static TrainingPlan run;
   private static Coalition coalition;
   private static RelayServer relay;
   private static int requests;
@@ -88,7 +90,7 @@ class RelayFuzzTest {
   static void open(@TempDir Path directory) throws Exception {
     cluster = EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()));
     log = EventLog.of(cluster.config());
-    run = log.define(Definitions.run("run").build());
+    run = Plans.define(log, Definitions.run("run").build());
     int port = FreePorts.next();
     coalition = Coalition.in(directory, "localhost:" + port);
     InetSocketAddress loopback = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);

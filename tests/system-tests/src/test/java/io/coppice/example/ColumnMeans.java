@@ -1,5 +1,6 @@
 package io.coppice.example;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.data.Dataset;
@@ -7,7 +8,7 @@ import io.coppice.data.Feature;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
@@ -37,7 +38,7 @@ public final class ColumnMeans extends SumAlgorithm {
   }
 
   @Override
-  public long[] sum(RunDefinition run, Dataset data, List<long[]> earlier) {
+  public long[] sum(TrainingPlan run, Dataset data, List<long[]> earlier) {
     float[] row = new float[data.sampleSize()];
     long[] sum = new long[row.length + 1];
     for (int sample = 0; sample < data.size(); sample++) {
@@ -51,7 +52,7 @@ public final class ColumnMeans extends SumAlgorithm {
   }
 
   @Override
-  public String describe(RunDefinition run, List<long[]> totals) {
+  public String describe(TrainingPlan run, List<long[]> totals) {
     long[] total = totals.getFirst();
     List<String> lines = new ArrayList<>();
     for (Feature column : run.dataSpec().columns()) {
@@ -63,7 +64,7 @@ public final class ColumnMeans extends SumAlgorithm {
   }
 
   @Override
-  public void check(RunDefinition run, Problems problems) {
+  public void check(TrainingPlan run, Problems problems) {
     super.check(run, problems);
     List<Feature> columns = run.dataSpec().columns();
     problems.expect(

@@ -1,8 +1,9 @@
 package io.coppice.system;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogPosition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
@@ -59,7 +60,7 @@ final class Adversary implements AutoCloseable {
   private record Sent(Mutant mutant, Future<RecordMetadata> acknowledged) {}
 
   private final EventLog kafka;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final RunLog log;
   private final KafkaProducer<byte[], byte[]> producer;
   private final RecordMutator mutator;

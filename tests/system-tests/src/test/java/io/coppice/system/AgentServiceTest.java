@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentIdentity;
@@ -15,7 +16,7 @@ import io.coppice.agent.Workload;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;
@@ -56,17 +57,17 @@ class AgentServiceTest {
   @Test
   void noRunWaitsForAnother() throws Exception {
     // It waits for a second agent, who never comes.
-    RunDefinition stuck =
+    TrainingPlan stuck =
         cluster.define(
             TestRuns.tiny("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     try (AgentService agent = agent(List.of())) {
       agent.start();
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
-      RunDefinition first = define("first");
+      TrainingPlan first = define("first");
       RunLog over = cluster.await(first, "the first run's end", RunLog::isComplete);
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "first", Phase.FINISHED));
-      RunDefinition second = define("second");
+      TrainingPlan second = define("second");
       cluster.await(second, "the second run's end", RunLog::isComplete);
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "second", Phase.FINISHED));
       assertThat(meters.find("coppice.agent.round.submitted").tag("run", "first").gauge()).isNull();
@@ -91,11 +92,11 @@ class AgentServiceTest {
 
   @Test
   void agentTakesPartInSeveralNamedRuns() throws Exception {
-    RunDefinition first = define("named-1");
+    TrainingPlan first = define("named-1");
     define("not-asked-for");
     try (AgentService agent = agent(List.of("named-1", "named-2"))) {
       agent.start();
-      RunDefinition second = define("named-2");
+      TrainingPlan second = define("named-2");
       cluster.await(first, "the first run's end", RunLog::isComplete);
       cluster.await(second, "the second run's end", RunLog::isComplete);
       await(agent, Map.of("named-1", Phase.FINISHED, "named-2", Phase.FINISHED));
@@ -106,13 +107,13 @@ class AgentServiceTest {
   }
 
   /** An older agent reads a newer definition without some of its settings. */
-  private void refusesWhatItMisreads(RunDefinition run) {
+  private void refusesWhatItMisreads(TrainingPlan run) {
     TrainingRun.Builder read = TrainingRun.newBuilder(run.definition());
     read.setSeed(read.getSeed() + 1);
     EdgeAgent older =
         new EdgeAgent(
             cluster.kafka(),
-            RunDefinition.of(read.build(), run.since()),
+            TrainingPlan.of(read.build(), run.since()),
             identity(),
             Workload.of(_ -> AgentData.of(cluster.share(AGENT))),
             device,
@@ -129,7 +130,7 @@ class AgentServiceTest {
 
   @Test
   void runThatDoesNotFitWaitsUntilAnotherEnds() throws Exception {
-    RunDefinition holding =
+    TrainingPlan holding =
         cluster.define(
             TestRuns.tiny("holding", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
@@ -152,7 +153,7 @@ class AgentServiceTest {
     }
   }
 
-  private RunDefinition define(String id) throws Exception {
+  private TrainingPlan define(String id) throws Exception {
     return cluster.define(
         TestRuns.tiny(id, 2, new Participation(1, 1, Definitions.NO_DEADLINE, null)).build());
   }

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -24,8 +25,8 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ClientWork;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.model.FoldDetail;
@@ -33,8 +34,8 @@ import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
@@ -175,8 +176,8 @@ class AlgorithmContractTest {
   /** Keepers verify with the same code before they unblind. */
   @Test
   void aForgedLearningRateIsFound() throws Exception {
-    RunDefinition run =
-        runThrough(define(RunDefinition.TABLE_ALGORITHM, Kind.OPEN, "forged")).run();
+    TrainingPlan run =
+        runThrough(define(TrainingPlan.TABLE_ALGORITHM, Kind.OPEN, "forged")).run();
     MemoryEvidence forged = cluster.evidence(run);
     forged.change(
         forged.all(Topic.MASKS).get(1),
@@ -239,14 +240,14 @@ class AlgorithmContractTest {
     if (Algorithm.find(algorithm).orElseThrow().trainsNetwork()) {
       draft
           .set(
-              algorithm.equals(RunDefinition.TABLE_ALGORITHM)
+              algorithm.equals(TrainingPlan.TABLE_ALGORITHM)
                   ? "training.batch=240"
                   : "model.network=logistic")
           .set("pruning.policy=none")
           .set("rounds=3");
     }
     // With small steps on all rows, secret batches hardly change the result.
-    return algorithm.equals(RunDefinition.TABLE_ALGORITHM)
+    return algorithm.equals(TrainingPlan.TABLE_ALGORITHM)
         ? draft.set("training.learning-rate=0.05")
         : draft;
   }
@@ -262,10 +263,10 @@ class AlgorithmContractTest {
 
   private static TrainingRun.Builder definition(String algorithm, Kind kind) {
     TrainingRun.Builder run = TrainingRun.newBuilder(plan(algorithm, kind).definition());
-    return run.setShardValues(Math.ceilDiv(RunDefinition.of(run.build(), 0).layout().size(), 5));
+    return run.setShardValues(Math.ceilDiv(TrainingPlan.of(run.build(), 0).layout().size(), 5));
   }
 
-  private static RunDefinition define(String algorithm, Kind kind, String name)
+  private static TrainingPlan define(String algorithm, Kind kind, String name)
       throws InterruptedException {
     TrainingRun run =
         definition(algorithm, kind)
@@ -275,7 +276,7 @@ class AlgorithmContractTest {
     return cluster.kafka().define(run, plan(algorithm, kind).weights(run));
   }
 
-  private static AgentRunner start(RunDefinition run, String agent) {
+  private static AgentRunner start(TrainingPlan run, String agent) {
     AgentKey key = AgentKey.inMemory(cluster.keys(agent));
     return cluster.startAgent(
         run,
@@ -285,7 +286,7 @@ class AlgorithmContractTest {
             : TABLES.get(agent));
   }
 
-  private static RunLog runThrough(RunDefinition run) {
+  private static RunLog runThrough(TrainingPlan run) {
     List<AgentRunner> agents = AGENTS.stream().map(agent -> start(run, agent)).toList();
     return cluster.await(
         run,
@@ -297,7 +298,7 @@ class AlgorithmContractTest {
   }
 
   /** Agents, aggregator and pruning service restart while round 0 waits for its third update. */
-  private static RunLog runWithRestarts(RunDefinition run) throws InterruptedException {
+  private static RunLog runWithRestarts(TrainingPlan run) throws InterruptedException {
     try (AgentRunner _ = start(run, "agent-2")) {
       cluster.await(run, "it has joined", log -> !log.events(AgentAccepted.class).isEmpty());
     }
@@ -338,7 +339,7 @@ class AlgorithmContractTest {
   }
 
   /** The lowest bit of one value changes, and the record gets the digest that fits. */
-  private static void checkChangedSum(RunDefinition run) throws InterruptedException {
+  private static void checkChangedSum(TrainingPlan run) throws InterruptedException {
     MemoryEvidence forged = cluster.evidence(run);
     forged.change(
         forged.all(Topic.AGGREGATES).getLast(),
@@ -367,7 +368,7 @@ class AlgorithmContractTest {
 
   /** Round 0 differs from the sum of unblinded updates by the keepers' noise, and no more. */
   private static void checkNoise(RunLog log) throws InterruptedException {
-    RunDefinition run = log.run();
+    TrainingPlan run = log.run();
     RunModel first = RunModels.after(-1, cluster.kafka(), run).orElseThrow();
     float[] noise = new float[run.shape(0, first.published()).deltaValues()];
     for (AggregateShard shard : aggregates(log, 0)) {

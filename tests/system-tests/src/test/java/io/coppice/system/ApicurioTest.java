@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.SchemaRegistry;
@@ -84,7 +85,7 @@ class ApicurioTest {
   @Test
   void confluentsDeserializerReadsTheRecordsOfARun() throws Exception {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    RunDefinition run = cluster.define(TestRuns.tiny("read", 3, both).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny("read", 3, both).build());
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
 

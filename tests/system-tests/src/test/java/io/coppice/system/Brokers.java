@@ -1,7 +1,8 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.embedded.EmbeddedRegistry;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
@@ -226,7 +227,7 @@ final class Brokers implements AutoCloseable {
   }
 
   /** The broker that leads the partition of a run's ledger. */
-  JavaProcess leaderOf(RunDefinition run) throws InterruptedException, ExecutionException {
+  JavaProcess leaderOf(TrainingPlan run) throws InterruptedException, ExecutionException {
     String topic = Topic.ROUNDS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX);
     var partitions =
         admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();

@@ -1,5 +1,7 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RoundReader;
@@ -9,11 +11,11 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFile;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.bundle.BundleWriter;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
@@ -70,7 +72,7 @@ class BundleTest {
   }
 
   private static RunLog train(TrainingRun definition) throws Exception {
-    RunDefinition run = cluster.define(definition);
+    TrainingPlan run = cluster.define(definition);
     cluster.await(run, "the run is accepted", l -> !l.events(RunAccepted.class).isEmpty());
     for (RunAction action : List.of(RunAction.STOP, RunAction.RESUME)) {
       cluster.kafka().command(run.id(), action, "a break", "ann@desk");
@@ -82,7 +84,7 @@ class BundleTest {
     return trained;
   }
 
-  private BundleManifest export(EvidenceSource source, RunDefinition run, String name)
+  private BundleManifest export(EvidenceSource source, TrainingPlan run, String name)
       throws Exception {
     List<Double> fractions = new ArrayList<>();
     BundleManifest manifest =
@@ -91,7 +93,7 @@ class BundleTest {
     return manifest;
   }
 
-  private static List<LogRecord> records(EvidenceSource source, RunDefinition run, Topic topic) {
+  private static List<LogRecord> records(EvidenceSource source, TrainingPlan run, Topic topic) {
     List<LogRecord> records = new ArrayList<>();
     for (int p = 0; p < source.partitions(topic); p++) {
       try (RecordCursor cursor = source.read(run, topic, p)) {
@@ -105,7 +107,7 @@ class BundleTest {
 
   @Test
   void bundleHoldsTheRecordsOfTheLog() throws Exception {
-    RunDefinition run = original.run();
+    TrainingPlan run = original.run();
     writeWhatCannotBeDecoded(run);
 
     BundleManifest manifest = export(log, run, "bundle");
@@ -137,7 +139,7 @@ class BundleTest {
   }
 
   /** Writes an undecodable record, and waits for its rejection. */
-  private static void writeWhatCannotBeDecoded(RunDefinition run) throws Exception {
+  private static void writeWhatCannotBeDecoded(TrainingPlan run) throws Exception {
     try (var producer =
         new KafkaProducer<>(
             cluster.config().kafka(), new StringSerializer(), new ByteArraySerializer())) {
@@ -196,7 +198,7 @@ class BundleTest {
   }
 
   /** The mask, contributors and aggregates of each round, without the run's id. */
-  private static List<List<?>> rounds(EvidenceSource source, RunDefinition run) {
+  private static List<List<?>> rounds(EvidenceSource source, TrainingPlan run) {
     List<List<?>> rounds = new ArrayList<>();
     try (RoundReader reader = new RoundReader(source, run)) {
       for (var next = reader.next(); next.isPresent(); next = reader.next()) {
@@ -215,7 +217,7 @@ class BundleTest {
     return rounds;
   }
 
-  private static Verification verify(EvidenceSource source, RunDefinition run)
+  private static Verification verify(EvidenceSource source, TrainingPlan run)
       throws InterruptedException {
     return new RunVerifier(source, run, RunVerifier.Options.all(), verdict -> {}).verify();
   }
@@ -229,8 +231,8 @@ class BundleTest {
       implements EvidenceSource {
 
     @Override
-    public List<RunDefinition> runs() {
-      return log.runs();
+    public List<TrainingPlan> runs() {
+      return Plans.all(log);
     }
 
     @Override
@@ -239,12 +241,12 @@ class BundleTest {
     }
 
     @Override
-    public RecordCursor read(RunDefinition run, Topic topic, int partition) {
+    public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
       return readFrom(run, topic, partition, 0);
     }
 
     @Override
-    public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
+    public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
       RecordCursor records = log.readFrom(run, topic, partition, offset);
       return new RecordCursor() {
         @Override

@@ -1,8 +1,9 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.Repository;
@@ -52,7 +53,7 @@ class CloneGuidesTest {
                   + " --model logistic --set pruning.initial=false --set agents.deadline=1h");
       start.await("waits for agents");
 
-      RunDefinition run = cluster.kafka().find(Optional.of("mnist-1")).orElseThrow();
+      TrainingPlan run = cluster.kafka().find(Optional.of("mnist-1")).orElseThrow();
       List.of("south-1", "south-2", "south-3").forEach(agent -> cluster.startAgent(run, agent));
       try (HandmadeAgent slow = new HandmadeAgent(cluster, run, "south-0")) {
         slow.play(1);

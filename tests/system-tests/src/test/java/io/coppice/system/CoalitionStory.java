@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;

@@ -1,14 +1,15 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
@@ -36,7 +37,7 @@ class CommandsTest {
 
   @Test
   void commandIsInTheRunsPartition() throws Exception {
-    RunDefinition run = define("commanded");
+    TrainingPlan run = define("commanded");
     kafka.command(run.id(), RunAction.STOP, "the lab moves", "ann@desk");
     kafka.command(run.id(), RunAction.RESUME, "", "");
     awaitCommands(run, 2);
@@ -59,7 +60,7 @@ class CommandsTest {
   /** After a restart, an agent looks for its own submission since the round was opened. */
   @Test
   void findsRecordsIfTheClockIsHalfAMinuteFast() throws Exception {
-    RunDefinition run = define("ahead");
+    TrainingPlan run = define("ahead");
     kafka.command(run.id(), RunAction.STOP, "", "");
     awaitCommands(run, 1);
     List<LogReader.Entry> found = new ArrayList<>();
@@ -80,7 +81,7 @@ class CommandsTest {
   }
 
   /** A commit returns before readers see its records. */
-  private static void awaitCommands(RunDefinition run, int count) {
+  private static void awaitCommands(TrainingPlan run, int count) {
     Await.until(
         "the commands are visible",
         () -> {
@@ -91,7 +92,7 @@ class CommandsTest {
         () -> "");
   }
 
-  private static RunDefinition define(String id) throws Exception {
+  private static TrainingPlan define(String id) throws Exception {
     return kafka.define(TestRuns.tiny(id, 1, new Participation(1, 1, 1000L, null)).build());
   }
 }

@@ -1,11 +1,12 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;
@@ -81,9 +82,9 @@ class CompareProcessTest {
   private static void everyRunHolds(Path directory, int runs) {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
       EventLog kafka = EventLog.of(cluster.config());
-      List<RunDefinition> found = kafka.runs();
+      List<TrainingPlan> found = kafka.runs();
       assertThat(found).hasSize(runs);
-      for (RunDefinition run : found) {
+      for (TrainingPlan run : found) {
         // What suits a hundred images per agent. Otherwise, comparisons take the papers' five.
         assertThat(run.definition().getTraining().getLocalSteps()).isEqualTo(20);
         try (RunLog log = new RunLog(kafka, run, "read_committed")) {

@@ -1,9 +1,11 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.RunModels;
 import io.coppice.system.Machine.Command;
 import java.io.IOException;
@@ -88,7 +90,7 @@ class CuriousOperatorTest extends CoalitionStory {
     answerAll("lab", "yes");
     awaitEnd("lab");
     EventLog log = openLog();
-    RunDefinition run = log.find(Optional.of("lab")).orElseThrow();
+    TrainingPlan run = Plans.find(log, Optional.of("lab")).orElseThrow();
     float[] before = run.initialParameters();
     float[] after = RunModels.after(0, log, run).orElseThrow().parameters();
     int other = run.dataSpec().inputs() - 1;

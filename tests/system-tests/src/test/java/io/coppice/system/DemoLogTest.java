@@ -1,5 +1,7 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -8,11 +10,11 @@ import io.coppice.common.Figures;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
@@ -410,7 +412,7 @@ class DemoLogTest {
   private LogPosition forgeAnAggregate(String runId) {
     try (LogReader reader = new LogReader(log)) {
       LogSerdes serdes = new LogSerdes(log.newRegistry());
-      RunDefinition run = EventLog.of(log).find(Optional.of(runId)).orElseThrow();
+      TrainingPlan run = Plans.find(EventLog.of(log), Optional.of(runId)).orElseThrow();
       int partition = run.partitionOf(0, reader.partitions(Topic.AGGREGATES));
       reader.followFrom(Topic.AGGREGATES, partition, 0);
       AggregateShard last = null;

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -9,8 +10,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.engine.kernels.Kernels;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
@@ -240,7 +241,7 @@ class DemoProcessTest {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
       EventLog kafka = EventLog.of(cluster.config());
       assertThat(kafka.runs()).hasSize(1);
-      RunDefinition run = kafka.find(Optional.empty()).orElseThrow();
+      TrainingPlan run = kafka.find(Optional.empty()).orElseThrow();
       try (RunLog log = new RunLog(kafka, run, "read_committed")) {
         log.readOn();
         Proof.holdsFor(log);

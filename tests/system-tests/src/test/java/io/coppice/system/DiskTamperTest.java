@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -10,10 +11,10 @@ import io.coppice.console.CommandRun;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
@@ -66,7 +67,7 @@ class DiskTamperTest {
     Dataset test = SharedCluster.first(50, Split.TEST);
     try (LocalCluster cluster =
         new LocalCluster(train, test, shared.resolve("streams"), original)) {
-      RunDefinition run =
+      TrainingPlan run =
           cluster.define(
               TestRuns.tiny(
                       "edited", ROUNDS, new Participation(2, 2, Definitions.NO_DEADLINE, null))
@@ -94,7 +95,7 @@ class DiskTamperTest {
   private Verification verify() throws InterruptedException {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(log, 0)) {
       try (KafkaEvidence evidence = new KafkaEvidence(EventLog.of(cluster.config()))) {
-        RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
+        TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
         return new RunVerifier(evidence, run, RunVerifier.Options.all(), verdict -> {}).verify();
       }
     }

@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateShard;
 import java.util.Comparator;
@@ -43,7 +44,7 @@ final class DivisionAttack {
   }
 
   /** Counts the images that an update reveals. */
-  static long imagesIn(float[] update, RunDefinition run, Dataset images) {
+  static long imagesIn(float[] update, TrainingPlan run, Dataset images) {
     ParameterTensor weight = run.layout().tensors().get(0);
     ParameterTensor bias = run.layout().tensors().get(1);
     int pixels = weight.size() / bias.size();

@@ -1,10 +1,11 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Verification;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
@@ -43,7 +44,7 @@ class EventfulRunTest {
   private static final String HASTY = "hasty-8";
 
   private LocalCluster cluster;
-  private RunDefinition run;
+  private TrainingPlan run;
   private TransactionalWriter writer;
   private int attempts;
 

@@ -1,10 +1,11 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
@@ -26,7 +27,7 @@ class ExclusionTest {
 
   @Test
   void anExcludedAgentTakesNoFurtherPart(LocalCluster cluster) throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny(
                     "excluding", ROUNDS, new Participation(3, 2, Definitions.NO_DEADLINE, null))

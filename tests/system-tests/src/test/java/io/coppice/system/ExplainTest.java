@@ -1,5 +1,7 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -15,14 +17,14 @@ import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundExplainer;
 import io.coppice.common.user.UserError;
 import io.coppice.console.audit.ExplanationText;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
@@ -95,7 +97,7 @@ class ExplainTest {
   }
 
   private static RunLog finish(TrainingRun run, int agents) throws Exception {
-    RunDefinition definition = cluster.define(run);
+    TrainingPlan definition = cluster.define(run);
     for (int a = 0; a < agents; a++) {
       cluster.startAgent(definition, "agent-" + a);
     }
@@ -115,8 +117,8 @@ class ExplainTest {
     }
 
     @Override
-    public List<RunDefinition> runs() {
-      return log.runs();
+    public List<TrainingPlan> runs() {
+      return Plans.all(log);
     }
 
     @Override
@@ -125,12 +127,12 @@ class ExplainTest {
     }
 
     @Override
-    public RecordCursor read(RunDefinition run, Topic topic, int partition) {
+    public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
       return readFrom(run, topic, partition, 0);
     }
 
     @Override
-    public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
+    public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
       assertThat(topic).isNotEqualTo(Topic.UPDATES);
       RecordCursor records = log.readFrom(run, topic, partition, offset);
       return new RecordCursor() {
@@ -169,12 +171,12 @@ class ExplainTest {
     }
   }
 
-  private static Explanation explain(RunDefinition run, int round) {
+  private static Explanation explain(TrainingPlan run, int round) {
     return explain(run, round, value -> value);
   }
 
   private static Explanation explain(
-      RunDefinition run, int round, UnaryOperator<SpecificRecord> change) {
+      TrainingPlan run, int round, UnaryOperator<SpecificRecord> change) {
     try (EvidenceSource source = new Altered(change)) {
       return new RoundExplainer(source, run).explain(OptionalInt.of(round));
     }
@@ -374,7 +376,7 @@ class ExplainTest {
 
   @Test
   void namesRejectedAndSilentAgents() throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             scheduled(
                 TestRuns.tiny("rejecting", 1, new Participation(4, 2, 6000L, null))
@@ -423,7 +425,7 @@ class ExplainTest {
     return pruning;
   }
 
-  private static void join(RunDefinition run, String agent) {
+  private static void join(TrainingPlan run, String agent) {
     AgentJoined joined =
         AgentJoined.newBuilder()
             .setRunId(run.id())

@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.RunModels;
@@ -45,7 +46,7 @@ class FederationTest {
   @Test
   void runIsRepeatedBitForBitAlthoughServicesAreReplaced() throws Exception {
     Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.prunefl("whole", 8, everybody)
                 .setInitialPruning(TestRuns.initialPruning())
@@ -75,7 +76,7 @@ class FederationTest {
         .containsExactlyInAnyOrder(-1, 0, 3, 6, 8);
     assertThat(log.roundsOf("agent-2")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
 
-    RunDefinition again =
+    TrainingPlan again =
         cluster.define(
             TestRuns.prunefl("whole-again", 8, everybody)
                 .setInitialPruning(TestRuns.initialPruning())
@@ -88,7 +89,7 @@ class FederationTest {
   }
 
   private static void theModelOfEveryCheckpointIsFoundByItsRound(RunLog log) {
-    RunDefinition run = log.run();
+    TrainingPlan run = log.run();
     log.checkpoints().stream()
         .collect(Collectors.groupingBy(CheckpointShard::getRound))
         .forEach(
@@ -113,7 +114,7 @@ class FederationTest {
   void slowAgentsHandInWhatTheyHave() throws Exception {
     int steps = 60_000;
     int never = Integer.MAX_VALUE;
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("weak", 2, new Participation(2, 2, 20L, null))
                 .setTraining(Definitions.training(steps, 1, 1e-3, 1.0))
@@ -138,7 +139,7 @@ class FederationTest {
   }
 
   /** Sends the same updates to a second run, whose services are replaced on the way. */
-  private static RunLog repeatWithRestarts(RunLog original, RunDefinition copy) throws Exception {
+  private static RunLog repeatWithRestarts(RunLog original, TrainingPlan copy) throws Exception {
     try (Resubmission updates = new Resubmission(cluster, original, copy)) {
       updates.submitThrough(0);
       cluster.stopPruning();

@@ -1,7 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Signatures;
@@ -15,7 +16,7 @@ import java.util.Optional;
 final class HandmadeAgent implements AutoCloseable {
 
   private final TestCluster cluster;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final String id;
   private final KeyPair keys = Signatures.newKeyPair();
   private final TransactionalWriter writer;
@@ -23,7 +24,7 @@ final class HandmadeAgent implements AutoCloseable {
   private int sent;
 
   /** Joins a run. */
-  HandmadeAgent(TestCluster cluster, RunDefinition run, String id) {
+  HandmadeAgent(TestCluster cluster, TrainingPlan run, String id) {
     this.cluster = cluster;
     this.run = run;
     this.id = id;

@@ -1,8 +1,9 @@
 package io.coppice.system;
 
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
@@ -25,7 +26,7 @@ import java.util.function.Predicate;
 /** An update of zeros in the form that a round asks for. Tests may spoil it before they send it. */
 public final class HandmadeUpdate {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final UpdateSubmitted submission;
   private final List<UpdateShard> shards = new ArrayList<>();
   private String submissionKey;

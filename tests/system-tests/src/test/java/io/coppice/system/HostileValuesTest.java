@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.Participation;
@@ -42,7 +43,7 @@ class HostileValuesTest {
   void reportsASkippedSumOnceAndDecidesDespiteNegativeImportance(LocalCluster cluster)
       throws Exception {
     int failures = cluster.failures();
-    RunDefinition run = cluster.define(definition("absurd", LongSums.SKIP).build());
+    TrainingPlan run = cluster.define(definition("absurd", LongSums.SKIP).build());
     try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       send(cluster, run, agent, 0, DELTA, 1e9f);
       cluster.await("the sum is skipped", () -> !skipped(cluster, run).isEmpty());
@@ -66,7 +67,7 @@ class HostileValuesTest {
     definition.getTraining().setServerOptimiser(ServerOptimiser.PLAIN);
     definition.getEncoding().setAggregate(TensorEncoding.BFLOAT16); // rounds to infinity
     int failures = cluster.failures();
-    RunDefinition run = cluster.define(definition.build());
+    TrainingPlan run = cluster.define(definition.build());
     try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       send(cluster, run, agent, 0, DELTA, Float.MAX_VALUE);
       send(cluster, run, agent, 1, DELTA, -Float.MAX_VALUE);
@@ -81,7 +82,7 @@ class HostileValuesTest {
 
   private static void send(
       LocalCluster cluster,
-      RunDefinition run,
+      TrainingPlan run,
       HandmadeAgent agent,
       int round,
       int shard,
@@ -97,7 +98,7 @@ class HostileValuesTest {
     agent.send(agent.sign(agent.update(open).with(shard, value)));
   }
 
-  private static List<Object> skipped(LocalCluster cluster, RunDefinition run) {
+  private static List<Object> skipped(LocalCluster cluster, TrainingPlan run) {
     List<Object> events = new ArrayList<>();
     cluster
         .kafka()

@@ -1,15 +1,16 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Participation;
@@ -57,7 +58,7 @@ class ImportanceRoundsTest {
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // as expected() adds the updates
     run.getTraining().setServerLearningRate(1);
     run.setPruning(PruningPolicy.newBuilder(run.getPruning()).setImportance(importance).build());
-    RunDefinition definition = cluster.define(run.build());
+    TrainingPlan definition = cluster.define(run.build());
     cluster.startAgent(definition, AGENT);
     return cluster.finish(definition);
   }
@@ -71,7 +72,7 @@ class ImportanceRoundsTest {
   }
 
   /** The importance of the rounds from a given one to the upload, encoded as by the agent. */
-  private static List<ByteBuffer> expected(RunDefinition run, Dataset data, int firstRound) {
+  private static List<ByteBuffer> expected(TrainingPlan run, Dataset data, int firstRound) {
     LocalTraining training = run.definition().getTraining();
     int steps = training.getLocalSteps();
     Mask full = Mask.full(run.layout());

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -13,11 +14,11 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.TrainedModels;
@@ -73,7 +74,7 @@ class ImportedNetworkTest {
 
   private static RunLog run(String id, Overrides draft) throws Exception {
     TrainingRun definition = draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
-    RunDefinition run =
+    TrainingPlan run =
         cluster
             .kafka()
             .define(
@@ -98,7 +99,7 @@ class ImportedNetworkTest {
 
   @Test
   void exportsItsModelAndContinuesAsSmall(@TempDir Path directory) throws Exception {
-    RunDefinition run = trained.run();
+    TrainingPlan run = trained.run();
     RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
     Path file = directory.resolve("pruned.onnx");
     OnnxFile.write(TrainedModels.of(cluster.kafka(), run, model), "1.2.3", file);

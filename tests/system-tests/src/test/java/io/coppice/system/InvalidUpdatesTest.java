@@ -1,12 +1,13 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.page.live.LiveLog;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;
@@ -45,8 +46,8 @@ class InvalidUpdatesTest {
     cluster = shared;
   }
 
-  private static RunDefinition start(TrainingRun.Builder draft) throws InterruptedException {
-    RunDefinition run = cluster.define(draft.build());
+  private static TrainingPlan start(TrainingRun.Builder draft) throws InterruptedException {
+    TrainingPlan run = cluster.define(draft.build());
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, VICTIM);
     return run;
@@ -55,7 +56,7 @@ class InvalidUpdatesTest {
   @Test
   void pageNamesSilentAndRejectedAgents() throws Exception {
     // Without the victim, no round closes before the test answers.
-    RunDefinition run = start(TestRuns.tiny("page", 5, new Participation(3, 2, 5_000L, null)));
+    TrainingPlan run = start(TestRuns.tiny("page", 5, new Participation(3, 2, 5_000L, null)));
     try (LiveLog page = new LiveLog(cluster.kafka());
         HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.answer();
@@ -83,7 +84,7 @@ class InvalidUpdatesTest {
   }
 
   /** The trouble that the page shows for an agent; empty if there is none. */
-  private static String trouble(LiveLog page, RunDefinition run, String agent) {
+  private static String trouble(LiveLog page, TrainingPlan run, String agent) {
     return page.changes(Set.of(run.id()), "")
         .path("runs")
         .valueStream()
@@ -99,7 +100,7 @@ class InvalidUpdatesTest {
         TestRuns.tiny("clipped", 3, new Participation(3, 3, Definitions.NO_DEADLINE, null))
             .setShardValues(600);
     draft.getTraining().setClip(true);
-    RunDefinition run = start(draft);
+    TrainingPlan run = start(draft);
     cluster.startAgent(run, "agent-2");
     RoundClosed last = cluster.finish(run).closed().getLast();
 
@@ -125,7 +126,7 @@ class InvalidUpdatesTest {
   @Test
   void someUpdatesAreInvalid() throws Exception {
     // Even pruned, an update must have four shards to spoil.
-    RunDefinition run =
+    TrainingPlan run =
         start(
             TestRuns.tiny("bad-updates", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .setShardValues(600));

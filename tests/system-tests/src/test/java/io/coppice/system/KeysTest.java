@@ -1,12 +1,13 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.EdgeAgent;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.Participation;
@@ -42,7 +43,7 @@ class KeysTest {
 
   @Test
   void rejectsASecondAgentWithTheSameIdAndAnotherKey() throws Exception {
-    RunDefinition run = cluster.define(TestRuns.tiny("pinned", 12, BOTH).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny("pinned", 12, BOTH).build());
     AgentKey first = new AgentKey(cluster.keys("agent-1"), Optional.empty());
     cluster.startAgent(run, "agent-0");
     AgentRunner owner = cluster.startAgent(run, "agent-1", first);
@@ -67,7 +68,7 @@ class KeysTest {
   /** Neither sees the other in the ledger before it joins. The first join decides. */
   @Test
   void onlyOneOfTwoAgentsWithTheSameIdTakesPart() throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("twins", 10, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
@@ -90,7 +91,7 @@ class KeysTest {
 
   @Test
   void onlyTrustedAgentsTakePart() throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("trusted", 4, BOTH)
                 .setTrustedKeys(

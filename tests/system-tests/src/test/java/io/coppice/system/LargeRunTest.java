@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentKey;
@@ -9,11 +10,11 @@ import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.AgentDuty;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.AgentDuty;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;
@@ -54,7 +55,7 @@ class LargeRunTest {
   private static LocalCluster cluster;
 
   /** A finished run that asks two of its three agents in each round. */
-  private static RunDefinition sampled;
+  private static TrainingPlan sampled;
 
   private static MemoryEvidence original;
 
@@ -82,12 +83,12 @@ class LargeRunTest {
         id, rounds, new Participation(RunDefinition.LARGE_AGENTS, 2, deadline, asked));
   }
 
-  private static void begin(RunDefinition run, int agents) throws InterruptedException {
+  private static void begin(TrainingPlan run, int agents) throws InterruptedException {
     awaitJoins(run, agents);
     cluster.kafka().command(run.id(), RunAction.RESUME, "", "");
   }
 
-  private static void awaitJoins(RunDefinition run, int agents) {
+  private static void awaitJoins(TrainingPlan run, int agents) {
     cluster.await(run, "all have joined", log -> log.events(AgentAccepted.class).size() >= agents);
   }
 
@@ -191,7 +192,7 @@ class LargeRunTest {
 
   @Test
   void namesakeDoesNotStopTheAgentAndCanFindOutWhyItIsRejected() throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(large("large-namesake", 1, Definitions.NO_DEADLINE, null).build());
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
@@ -213,7 +214,7 @@ class LargeRunTest {
 
   @Test
   void lateAgentSendsAgainWhenTheRoundNeedsIt() throws Exception {
-    RunDefinition run = cluster.define(large("large-late", 1, 1_000, null).build());
+    TrainingPlan run = cluster.define(large("large-late", 1, 1_000, null).build());
     cluster.startAgent(run, "agent-0");
     try (var writer = new TransactionalWriter(cluster.config(), "silent", run.id())) {
       cluster.join(writer, run, "silent", cluster.keys("silent"), 1, 1);

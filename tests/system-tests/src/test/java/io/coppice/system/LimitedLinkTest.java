@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.DeviceLink;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Participation;
@@ -27,7 +28,7 @@ class LimitedLinkTest {
   @Test
   void roundTakesAtLeastItsTimeOnTheLink(LocalCluster cluster) throws Exception {
     Participation two = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    RunDefinition run = cluster.define(TestRuns.tiny("limited-link", 4, two).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny("limited-link", 4, two).build());
     cluster.startAgent(run, "agent-0", DeviceLink.limited("1mbit"));
     cluster.startAgent(run, "agent-1", DeviceLink.limited("1mbit"));
     cluster.finish(run);

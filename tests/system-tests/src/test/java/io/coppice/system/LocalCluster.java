@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -16,10 +17,10 @@ import io.coppice.data.Dataset;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.pruning.service.PruningService;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
@@ -137,7 +138,7 @@ final class LocalCluster extends TestCluster {
     pruning.close();
   }
 
-  boolean isPruning(RunDefinition run) {
+  boolean isPruning(TrainingPlan run) {
     return pruning.activeRunIds().contains(run.id());
   }
 
@@ -151,21 +152,21 @@ final class LocalCluster extends TestCluster {
    * Starts an agent with its own part of the data. An agent that returns has the same key as
    * before.
    */
-  void startAgent(RunDefinition run, String id) {
+  void startAgent(TrainingPlan run, String id) {
     startAgent(run, id, link);
   }
 
   /** Starts an agent with its own link. */
-  void startAgent(RunDefinition run, String id, DeviceLink itsLink) {
+  void startAgent(TrainingPlan run, String id, DeviceLink itsLink) {
     agents.put(id, startAgent(run, id, AgentKey.inMemory(keys(id)), itsLink));
   }
 
   /** Starts an agent that may be a second one with this id. The test or the cluster stops it. */
-  AgentRunner startAgent(RunDefinition run, String id, AgentKey key) {
+  AgentRunner startAgent(TrainingPlan run, String id, AgentKey key) {
     return startAgent(run, id, key, link);
   }
 
-  private AgentRunner startAgent(RunDefinition run, String id, AgentKey key, DeviceLink itsLink) {
+  private AgentRunner startAgent(TrainingPlan run, String id, AgentKey key, DeviceLink itsLink) {
     AgentRunner runner =
         new AgentRunner(
             wayOf(id),
@@ -181,7 +182,7 @@ final class LocalCluster extends TestCluster {
   }
 
   /** Starts an agent that has an owner. The test or the cluster stops it. */
-  AgentRunner startAgent(RunDefinition run, AgentIdentity identity, Dataset data) {
+  AgentRunner startAgent(TrainingPlan run, AgentIdentity identity, Dataset data) {
     String id = identity.agentId();
     AgentRunner runner =
         new AgentRunner(
@@ -271,7 +272,7 @@ final class LocalCluster extends TestCluster {
   }
 
   @Override
-  void awaitAgents(RunDefinition run) throws InterruptedException {
+  void awaitAgents(TrainingPlan run) throws InterruptedException {
     for (AgentRunner agent : agents.values()) {
       agent.join();
     }

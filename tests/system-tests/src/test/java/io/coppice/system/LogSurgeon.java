@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import java.io.ByteArrayOutputStream;

@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RunAction;
@@ -39,7 +40,7 @@ class LostStateTest {
 
   private static LocalCluster cluster;
   private static Admin admin;
-  private static final List<RunDefinition> FINISHED = new ArrayList<>();
+  private static final List<TrainingPlan> FINISHED = new ArrayList<>();
 
   private enum Loss {
     OFFSETS,
@@ -56,7 +57,7 @@ class LostStateTest {
 
   @AfterEach
   void finishedRunsStillVerify() throws InterruptedException {
-    for (RunDefinition run : FINISHED) {
+    for (TrainingPlan run : FINISHED) {
       cluster.audit(run);
     }
   }
@@ -66,7 +67,7 @@ class LostStateTest {
     admin.close();
   }
 
-  private static void finish(RunDefinition run, String... agents) throws InterruptedException {
+  private static void finish(TrainingPlan run, String... agents) throws InterruptedException {
     for (String agent : agents) {
       cluster.startAgent(run, agent);
     }
@@ -77,7 +78,7 @@ class LostStateTest {
   @ParameterizedTest
   @EnumSource
   void runResumesInAnOpenRoundAndAfterAClosedOne(Loss loss) throws Exception {
-    RunDefinition run = cluster.define(TestRuns.tiny("run-" + loss.ordinal(), 4, BOTH).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny("run-" + loss.ordinal(), 4, BOTH).build());
     try (TransactionalWriter writer = writer(run)) {
       cluster.join(writer, run, "agent-1", cluster.keys("agent-1"), 1, run.samplesPerRound());
     }
@@ -95,7 +96,7 @@ class LostStateTest {
     finish(run);
   }
 
-  private static TransactionalWriter writer(RunDefinition run) {
+  private static TransactionalWriter writer(TrainingPlan run) {
     return new TransactionalWriter(cluster.config(), "test." + run.id(), run.id());
   }
 
@@ -123,7 +124,7 @@ class LostStateTest {
 
   @Test
   void keyWithoutBitsIsRejected() throws Exception {
-    RunDefinition run = cluster.define(TestRuns.tiny("twelve-bytes", 2, BOTH).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny("twelve-bytes", 2, BOTH).build());
     try (TransactionalWriter writer = writer(run)) {
       ByteBuffer key = ByteBuffer.wrap(HexFormat.of().parseHex("300a300506032b6570030100"));
       writer.begin();

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
@@ -15,8 +16,8 @@ import io.coppice.partner.TerminalApprover;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
@@ -141,12 +142,12 @@ class ManyPartnersTest {
     return start.out() + start.err();
   }
 
-  private RunDefinition run(String id) {
+  private TrainingPlan run(String id) {
     return cluster.kafka().find(Optional.of(id)).orElseThrow();
   }
 
   private RunLog finish(String id) throws InterruptedException {
-    RunDefinition run = run(id);
+    TrainingPlan run = run(id);
     RunLog log =
         cluster.await(
             run,
@@ -217,7 +218,7 @@ class ManyPartnersTest {
 
     // Five leave after they have joined, and five never come.
     join(members.subList(0, 25));
-    RunDefinition run = run("thirty");
+    TrainingPlan run = run("thirty");
     cluster.await(
         run,
         "agents and keepers have joined",

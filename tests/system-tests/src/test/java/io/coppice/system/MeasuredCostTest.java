@@ -1,10 +1,11 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ContentDigest;
@@ -35,7 +36,7 @@ class MeasuredCostTest {
 
   @Test
   void masksUseTheMeasuredCostOfTheFleet(LocalCluster cluster) throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(TestRuns.measured("measured", 5, new Participation(3, 3, 1000L, null)));
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
@@ -109,7 +110,7 @@ class MeasuredCostTest {
   }
 
   private static void join(
-      LocalCluster cluster, RunDefinition run, String agent, CostProfile profile) {
+      LocalCluster cluster, TrainingPlan run, String agent, CostProfile profile) {
     AgentJoined joined =
         AgentJoined.newBuilder()
             .setRunId(run.id())

@@ -1,12 +1,13 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentService;
 import io.coppice.console.observe.MetricTable;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;
@@ -45,7 +46,7 @@ class MetricsDocsTest {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
     TrainingRun federated = measured("federated", 3, both);
     federated.setEvaluation(new Evaluation(1, EvaluationMode.FEDERATED, 0));
-    RunDefinition central = cluster.define(measured("central", 5, both));
+    TrainingPlan central = cluster.define(measured("central", 5, both));
     writeGarbage(cluster, central);
     cluster.startAgent(central, "agent-0");
     cluster.await(central, "an agent", l -> has(l, AgentAccepted.class));
@@ -53,14 +54,14 @@ class MetricsDocsTest {
     cluster.await(central, "the rejection", l -> has(l, UpdateRejected.class));
     cluster.startAgent(central, "agent-1");
     cluster.finishAmidMutants(central);
-    RunDefinition second = cluster.define(federated);
+    TrainingPlan second = cluster.define(federated);
     cluster.startAgent(second, "agent-0");
     cluster.startAgent(second, "agent-1");
     cluster.finishAmidMutants(second);
     Partners partners = new Partners("east", "north", "west");
     String[] agents = {"agent-0", "agent-1", "agent-2"};
     Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-    RunDefinition secret =
+    TrainingPlan secret =
         cluster.define(cluster.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
     cluster.startKeepers(partners, memory);
     List.of(agents).forEach(agent -> cluster.startAgent(secret, agent));
@@ -85,7 +86,7 @@ class MetricsDocsTest {
   }
 
   /** Writes records that the aggregator rejects and readers of the run ignore. */
-  private static void writeGarbage(LocalCluster cluster, RunDefinition run) throws Exception {
+  private static void writeGarbage(LocalCluster cluster, TrainingPlan run) throws Exception {
     Map<String, Object> settings = cluster.config().kafka();
     try (KafkaProducer<byte[], byte[]> producer =
         new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
@@ -98,7 +99,7 @@ class MetricsDocsTest {
   }
 
   /** Writes a submission without the agent's signature. */
-  private static void submitInTheNameOf(String agentId, LocalCluster cluster, RunDefinition run) {
+  private static void submitInTheNameOf(String agentId, LocalCluster cluster, TrainingPlan run) {
     try (TransactionalWriter writer =
         new TransactionalWriter(cluster.config(), "somebody-else", run.id())) {
       writer.begin();

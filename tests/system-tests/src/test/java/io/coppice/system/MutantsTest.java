@@ -1,10 +1,11 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.LogPosition;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.RunFollower;
 import io.coppice.schemas.LogKeys;
@@ -50,7 +51,7 @@ class MutantsTest {
 
   @Test
   void agentsAndPruningServiceIgnoreInvalidRecords(LocalCluster cluster) throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("mutants", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .setShardValues(500)
@@ -92,7 +93,7 @@ class MutantsTest {
 
   /** Followers that start after the end of the run must report every mutant that they read. */
   private static void lateFollowersReportEveryMutant(
-      LocalCluster cluster, RunDefinition run, Adversary adversary) {
+      LocalCluster cluster, TrainingPlan run, Adversary adversary) {
     Map<LogPosition, IgnoredRecord> told = new HashMap<>();
     RunFollower.Listener listener =
         new RunFollower.Listener() {
@@ -139,7 +140,7 @@ class MutantsTest {
   }
 
   /** Followers skip records with another run's key, or in partitions without records of the run. */
-  private static boolean isRead(RunDefinition run, LogPosition at, Mutant mutant) {
+  private static boolean isRead(TrainingPlan run, LogPosition at, Mutant mutant) {
     Raw raw = mutant.raw();
     return raw.key() != null
         && LogKeys.isOfRun(new String(raw.key(), StandardCharsets.UTF_8), run.id())

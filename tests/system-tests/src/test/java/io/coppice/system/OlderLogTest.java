@@ -1,12 +1,14 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.Topic;
@@ -45,7 +47,7 @@ class OlderLogTest {
             config.registryUrl());
     writeOlder(Topic.RUNS);
     options.createTopics(SIZING);
-    assertThat(options.open().runs()).isEmpty();
+    assertThat(Plans.all(options.open())).isEmpty();
 
     writeOlder(Topic.ROUNDS);
     assertThatThrownBy(options::open)
@@ -55,12 +57,12 @@ class OlderLogTest {
         .isInstanceOf(UserError.class)
         .hasMessageContaining("has an older format");
 
-    EventLog.of(config).define(Definitions.run("current").build());
+    Plans.define(EventLog.of(config), Definitions.run("current").build());
     for (Topic topic : List.of(Topic.RUNS, Topic.AGENTS, Topic.SUBMISSIONS)) {
       writeOlder(topic);
     }
     options.createTopics(SIZING);
-    assertThat(options.open().runs()).extracting(RunDefinition::id).containsExactly("current");
+    assertThat(Plans.all(options.open())).extracting(TrainingPlan::id).containsExactly("current");
   }
 
   private void writeOlder(Topic topic) throws Exception {

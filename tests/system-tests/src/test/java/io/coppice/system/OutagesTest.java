@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.testing.Await;
 import java.io.IOException;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentIdentity;
@@ -17,7 +18,7 @@ import io.coppice.data.source.Split;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
 import io.coppice.schemas.Signatures;
@@ -46,7 +47,7 @@ class OwnDataTest {
 
   @Test
   void agentsThatLackClassesTrainOneModel(LocalCluster cluster) throws Exception {
-    RunDefinition run = cluster.define(definition());
+    TrainingPlan run = cluster.define(definition());
     SharedDevice device = new SharedDevice(1);
     try (AgentRunner first =
             agent(cluster, run, device, "table-0", "age,income,label", "old", "young");
@@ -96,7 +97,7 @@ class OwnDataTest {
 
   private AgentRunner agent(
       LocalCluster cluster,
-      RunDefinition run,
+      TrainingPlan run,
       SharedDevice device,
       String id,
       String header,

@@ -1,5 +1,7 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,9 +11,9 @@ import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.Provenance;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.RunModels;
@@ -111,7 +113,7 @@ class PlantedModelsTest extends CoalitionStory {
   }
 
   private void forgedSumsFailWithoutAKeeper() throws InterruptedException {
-    RunDefinition run = run("first");
+    TrainingPlan run = run("first");
     for (int round : List.of(1, 2)) { // the keepers have signed only the former
       try (KafkaEvidence evidence = new KafkaEvidence(log)) {
         MemoryEvidence copy = new MemoryEvidence(evidence, run);
@@ -231,7 +233,7 @@ class PlantedModelsTest extends CoalitionStory {
 
   private void assertDoubted(TrainingRun run, String why) throws InterruptedException {
     for (Machine partner : List.of(north, west)) {
-      assertThat(new Provenance(home(partner), log).doubt(RunDefinition.of(run, 0)).orElseThrow())
+      assertThat(new Provenance(home(partner), log).doubt(TrainingPlan.of(run, 0)).orElseThrow())
           .contains(why);
     }
   }
@@ -260,7 +262,7 @@ class PlantedModelsTest extends CoalitionStory {
 
   /** One round from the last model of a run, with something added to its first weight. */
   private TrainingRun continuation(String id, String from, float added) {
-    RunDefinition earlier = run(from);
+    TrainingPlan earlier = run(from);
     TrainingRun run =
         TrainingRun.newBuilder(template)
             .setRunId(id)
@@ -278,7 +280,7 @@ class PlantedModelsTest extends CoalitionStory {
     return run;
   }
 
-  private EarlierRound lastRound(RunDefinition run) {
+  private EarlierRound lastRound(TrainingPlan run) {
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
       return Lineage.round(evidence, run, run.lastRound());
     }
@@ -286,9 +288,9 @@ class PlantedModelsTest extends CoalitionStory {
 
   private void train(TrainingRun run) throws IOException, InterruptedException {
     String id = run.getRunId();
-    log.define(
+    Plans.define(log, 
         run,
-        partitions -> InitialModel.toLog(RunDefinition.of(run, 0), weights.get(id), partitions));
+        partitions -> InitialModel.toLog(TrainingPlan.of(run, 0), weights.get(id), partitions));
     if (forged.contains(id)) {
       for (Machine.Command join : joins.values()) {
         join.await(QUESTION);
@@ -305,8 +307,8 @@ class PlantedModelsTest extends CoalitionStory {
     joins.keySet().forEach(partner -> awaitChoice(partner, id));
   }
 
-  private RunDefinition run(String id) {
-    return log.find(Optional.of(id)).orElseThrow();
+  private TrainingPlan run(String id) {
+    return Plans.find(log, Optional.of(id)).orElseThrow();
   }
 
   private static PartnerHome home(Machine partner) {

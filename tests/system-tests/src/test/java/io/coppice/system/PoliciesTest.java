@@ -1,11 +1,12 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DecisionSchedule;
@@ -54,7 +55,7 @@ class PoliciesTest {
   }
 
   private static RunLog finish(TrainingRun run) throws Exception {
-    RunDefinition definition = cluster.define(run);
+    TrainingPlan definition = cluster.define(run);
     for (int a = 0; a < run.getParticipation().getExpectedAgents(); a++) {
       cluster.startAgent(definition, "agent-" + a);
     }
@@ -113,7 +114,7 @@ class PoliciesTest {
     TrainingRun.Builder units = TestRuns.small("units-resumed", 16, both);
     units.getPruning().setPolicy("units");
     units.getPruning().setTargetCost(DENSITY);
-    RunDefinition run = cluster.define(scheduled(units));
+    TrainingPlan run = cluster.define(scheduled(units));
     for (int a = 0; a < 2; a++) {
       cluster.startAgent(run, "agent-" + a);
     }

@@ -1,18 +1,19 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.privacy.Unblinder;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.AggregateShard;
@@ -77,7 +78,7 @@ class PrivacyAttacksTest {
   }
 
   private static RunLog play(String id, boolean isPrivate, String... agents) throws Exception {
-    RunDefinition run = define(id, isPrivate, agents);
+    TrainingPlan run = define(id, isPrivate, agents);
     for (String agent : agents) {
       cluster.startAgent(run, agent);
     }
@@ -86,7 +87,7 @@ class PrivacyAttacksTest {
     return log;
   }
 
-  private static RunDefinition define(String id, boolean isPrivate, String... agents)
+  private static TrainingPlan define(String id, boolean isPrivate, String... agents)
       throws Exception {
     int count = agents.length;
     TrainingRun.Builder definition =
@@ -160,7 +161,7 @@ class PrivacyAttacksTest {
   @Test
   void uncommittedAndLateUpdatesStayBlinded() throws Exception {
     float[] update = DivisionAttack.update(open, VICTIM, 0);
-    RunDefinition run = define("attacked-leftovers", true, ALL);
+    TrainingPlan run = define("attacked-leftovers", true, ALL);
     for (String agent : ALL) {
       if (!agent.equals(VICTIM)) {
         cluster.startAgent(run, agent);
@@ -375,7 +376,7 @@ class PrivacyAttacksTest {
 
   /** The updates of the open run, blinded for keepers whose keys the attacker knows. */
   private static final class KeysOfAll {
-    private final RunDefinition run = secret.run();
+    private final TrainingPlan run = secret.run();
     private final int size = run.layout().size();
     private final Map<String, RunKeys> keys = new HashMap<>();
     private final Map<String, KeeperKeys> published = new HashMap<>();

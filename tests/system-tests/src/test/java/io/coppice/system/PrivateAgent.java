@@ -1,13 +1,14 @@
 package io.coppice.system;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.UpdateShape;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.log.UpdateRecords;
+import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.StartModel;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.protocol.privacy.StartModel;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperAccepted;
@@ -30,13 +31,13 @@ import java.util.concurrent.atomic.AtomicReference;
 final class PrivateAgent implements AutoCloseable {
 
   private final TestCluster cluster;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final String id;
   private final KeyPair keys;
   private final float[] nothing;
   private TransactionalWriter writer;
 
-  PrivateAgent(TestCluster cluster, RunDefinition run, String id) {
+  PrivateAgent(TestCluster cluster, TrainingPlan run, String id) {
     this.cluster = cluster;
     this.run = run;
     this.id = id;

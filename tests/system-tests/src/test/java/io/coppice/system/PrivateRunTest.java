@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentIdentity;
@@ -9,8 +10,8 @@ import io.coppice.audit.Verification;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.RunKeys;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.ContributorsNamed;
@@ -76,7 +77,7 @@ class PrivateRunTest {
             .setLeftOut(0.99)
             .build());
     String[] agents = {"agent-0", "agent-1", "agent-2"};
-    RunDefinition run = cluster.define(cluster.makePrivate(draft, partners, agents));
+    TrainingPlan run = cluster.define(cluster.makePrivate(draft, partners, agents));
     AgentRunner agent =
         cluster.startAgent(run, "agent-0", AgentKey.inMemory(cluster.keys("agent-0")));
     cluster.await("the agent refuses", () -> agent.fault().isPresent());
@@ -89,7 +90,7 @@ class PrivateRunTest {
   void comparingRunsNeedsTheOwnersYesOrNoise() throws Exception {
     Partners four = new Partners("a", "b", "c", "d");
     cluster.startKeepers(four, memory);
-    List<RunDefinition> subsets = new ArrayList<>();
+    List<TrainingPlan> subsets = new ArrayList<>();
     List<AgentRunner> agents = new ArrayList<>();
     for (String missing : four.names()) {
       subsets.add(without(missing, four, "without-" + missing, run -> run));
@@ -101,24 +102,24 @@ class PrivateRunTest {
             agents.stream().allMatch(AgentRunner::isRefused)
                 && cluster.keeperFaults().size() == 12);
     assertThat(cluster.keeperFaults()).allMatch(fault -> fault.contains("you have not agreed"));
-    for (RunDefinition run : subsets) {
+    for (TrainingPlan run : subsets) {
       assertThat(cluster.await(run, "its records", _ -> true).joins()).isEmpty();
     }
 
-    RunDefinition noisy = without("d", four, "noisy", run -> Partners.withNoise(run, 8));
+    TrainingPlan noisy = without("d", four, "noisy", run -> Partners.withNoise(run, 8));
     List<AgentRunner> trained = startOwned(noisy, four);
     cluster.await(noisy, "it ends without a question", RunLog::isComplete);
     assertThat(cluster.audit(noisy).missingNoise()).isEmpty();
     for (AgentRunner agent : trained) {
       agent.join();
     }
-    RunDefinition twin = without("c", four, "twin", run -> Partners.withNoise(run, 8));
+    TrainingPlan twin = without("c", four, "twin", run -> Partners.withNoise(run, 8));
     AgentRunner spent = startOwned(twin, four).getFirst();
     cluster.await("the budget is spent", spent::isRefused);
     assertThat(spent.fault().orElseThrow()).contains("Together with noisy that is 12.3");
   }
 
-  private RunDefinition without(
+  private TrainingPlan without(
       String missing, Partners all, String id, UnaryOperator<TrainingRun> change)
       throws InterruptedException {
     TrainingRun.Builder draft =
@@ -133,7 +134,7 @@ class PrivateRunTest {
   }
 
   /** Starts the agents of a run. Their owners have agreed to all partners together. */
-  private List<AgentRunner> startOwned(RunDefinition run, Partners all) {
+  private List<AgentRunner> startOwned(TrainingPlan run, Partners all) {
 
     return run.keepers().stream()
         .map(
@@ -154,7 +155,7 @@ class PrivateRunTest {
         .toList();
   }
 
-  private RunDefinition small(String id, int rounds, int quorum, String... agents)
+  private TrainingPlan small(String id, int rounds, int quorum, String... agents)
       throws Exception {
     Participation participation =
         new Participation(agents.length, quorum, Definitions.NO_DEADLINE, null);
@@ -163,7 +164,7 @@ class PrivateRunTest {
     return cluster.define(cluster.makePrivate(run, partners, agents));
   }
 
-  private void awaitUnblinding(RunDefinition run, int round) {
+  private void awaitUnblinding(TrainingPlan run, int round) {
     cluster.await(
         run,
         "the keepers are asked for round " + round,
@@ -172,7 +173,7 @@ class PrivateRunTest {
 
   @Test
   void runWaitsForAMissingKeeper() throws Exception {
-    RunDefinition run = small("keeper-away", 3, 3, "agent-0", "agent-1", "agent-2");
+    TrainingPlan run = small("keeper-away", 3, 3, "agent-0", "agent-1", "agent-2");
     cluster.startKeepers(partners, memory);
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
@@ -199,7 +200,7 @@ class PrivateRunTest {
 
   @Test
   void restoredKeeperDoesNotUnblindASecondSum() throws Exception {
-    RunDefinition run = small("keeper-restored", 4, 3, "agent-0", "agent-1", "agent-2");
+    TrainingPlan run = small("keeper-restored", 4, 3, "agent-0", "agent-1", "agent-2");
     cluster.startKeepers(partners, memory);
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
@@ -231,7 +232,7 @@ class PrivateRunTest {
 
   @Test
   void garbageEndsTheRunAfterThreeRounds() throws Exception {
-    RunDefinition run = small("garbage", 9, 4, "agent-0", "agent-1", "agent-2", "agent-3");
+    TrainingPlan run = small("garbage", 9, 4, "agent-0", "agent-1", "agent-2", "agent-3");
     cluster.startKeepers(partners, memory);
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
       cluster.startAgent(run, agent);
@@ -251,7 +252,7 @@ class PrivateRunTest {
   /** The keeper's private keys do not match the log, so it subtracts the wrong random numbers. */
   @Test
   void garbageOfAKeeperDoesNotChangeTheModel() throws Exception {
-    RunDefinition run = small("keeper-garbage", 9, 3, "agent-0", "agent-1", "agent-2");
+    TrainingPlan run = small("keeper-garbage", 9, 3, "agent-0", "agent-1", "agent-2");
     cluster.startKeepers(partners, memory);
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
@@ -281,7 +282,7 @@ class PrivateRunTest {
 
   @Test
   void updateFromAnotherStartModelDoesNotBlockTheRound() throws Exception {
-    RunDefinition run = small("other-start", 2, 3, "agent-0", "agent-1", "agent-2", "agent-3");
+    TrainingPlan run = small("other-start", 2, 3, "agent-0", "agent-1", "agent-2", "agent-3");
     cluster.startKeepers(partners, memory);
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
       cluster.startAgent(run, agent);

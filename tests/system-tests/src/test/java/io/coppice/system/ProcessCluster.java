@@ -1,8 +1,9 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.aggregator.AggregatorConfig;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -151,7 +152,7 @@ final class ProcessCluster extends TestCluster {
 
   /** The agents join as soon as they have finished the previous run. */
   @Override
-  RunDefinition define(TrainingRun run) throws InterruptedException {
+  TrainingPlan define(TrainingRun run) throws InterruptedException {
     unfinished.add(run.getRunId());
     return super.define(run);
   }
@@ -162,7 +163,7 @@ final class ProcessCluster extends TestCluster {
    * @param number its share of the data, 2 or 3
    * @param jvmArgument an additional argument of its JVM
    */
-  void startGuest(RunDefinition run, int number, String jvmArgument) {
+  void startGuest(TrainingPlan run, int number, String jvmArgument) {
     JavaProcess guest = agent(number, null).arguments(List.of("--run", run.id()));
     guests.add(start(guest.jvm(List.of(jvmArgument))));
   }
@@ -242,7 +243,7 @@ final class ProcessCluster extends TestCluster {
   }
 
   /** The aggregator that coordinates a run. */
-  JavaProcess coordinatorOf(RunDefinition run) {
+  JavaProcess coordinatorOf(TrainingPlan run) {
     return named(
         aggregators,
         ownerOf(
@@ -252,7 +253,7 @@ final class ProcessCluster extends TestCluster {
   }
 
   /** The pruning service that looks after a run. */
-  JavaProcess pruningServiceOf(RunDefinition run) {
+  JavaProcess pruningServiceOf(TrainingPlan run) {
     return named(
         pruning,
         ownerOf(
@@ -285,7 +286,7 @@ final class ProcessCluster extends TestCluster {
   }
 
   @Override
-  void awaitAgents(RunDefinition run) {
+  void awaitAgents(TrainingPlan run) {
     endGuests();
     for (JavaProcess agent : agents) {
       String done = "agent " + agent.name() + " has left run " + run.id() + " ";

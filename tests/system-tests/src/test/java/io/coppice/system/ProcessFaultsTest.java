@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogPosition;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentJoined;
@@ -88,7 +89,7 @@ class ProcessFaultsTest {
     }
   }
 
-  private RunDefinition define(String id, int rounds, Participation participation)
+  private TrainingPlan define(String id, int rounds, Participation participation)
       throws Exception {
     return cluster.define(TestRuns.tiny(id, rounds, participation).build());
   }
@@ -97,7 +98,7 @@ class ProcessFaultsTest {
    * Defines a private run with the two agents and that of the test. All must answer, so no round
    * closes before the test says so.
    */
-  private RunDefinition definePrivate(String id, int rounds, Partners partners) throws Exception {
+  private TrainingPlan definePrivate(String id, int rounds, Partners partners) throws Exception {
     return cluster.define(
         cluster.makePrivate(
             TestRuns.tiny(id, rounds, ALL_THREE), partners, "agent-0", "agent-1", PRIVATE_AGENT));
@@ -119,7 +120,7 @@ class ProcessFaultsTest {
   /** Everybody waits until they are back, and continues. */
   @Test
   void allBrokersAreKilledAndReturn() throws Exception {
-    RunDefinition run = define("no-broker", 3, ALL_THREE);
+    TrainingPlan run = define("no-broker", 3, ALL_THREE);
     List<JavaProcess> brokers = cluster.brokers().processes();
     try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1); // the next round is open, and all agents train
@@ -133,7 +134,7 @@ class ProcessFaultsTest {
   @Test
   void leadingBrokerIsKilledAndTheNextOneIsRestarted() throws Exception {
     Brokers brokers = cluster.brokers();
-    RunDefinition run = define("replicated", 5, ALL_THREE);
+    TrainingPlan run = define("replicated", 5, ALL_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1);
       agent.awaitOthers();
@@ -155,7 +156,7 @@ class ProcessFaultsTest {
   void agentOfAPrivateRunIsKilledAroundItsTransaction() throws Exception {
     Partners partners = new Partners("east", "north", "west");
     cluster.startKeepers(partners, directory.resolve("keepers"));
-    RunDefinition run = definePrivate("private-agent-killed", 4, partners);
+    TrainingPlan run = definePrivate("private-agent-killed", 4, partners);
     Line.Condition line = cluster.brokers().line(ProcessCluster.VICTIM);
     try (PrivateAgent agent = new PrivateAgent(cluster, run, PRIVATE_AGENT)) {
       awaitVictim(run, 0);
@@ -187,7 +188,7 @@ class ProcessFaultsTest {
     }
   }
 
-  private void awaitVictim(RunDefinition run, int round) {
+  private void awaitVictim(TrainingPlan run, int round) {
     cluster.await(
         run, "the victim has answered round " + round, l -> l.hasSubmitted(VICTIM, round));
   }
@@ -199,7 +200,7 @@ class ProcessFaultsTest {
   }
 
   /** The victim's records of a round, committed or not. */
-  private List<UpdateShard> writtenByVictim(RunDefinition run, int round) {
+  private List<UpdateShard> writtenByVictim(TrainingPlan run, int round) {
     try (RunLog written = cluster.uncommitted(run)) {
       written.readOn();
       return written.updates().stream()
@@ -211,7 +212,7 @@ class ProcessFaultsTest {
   @Test
   void agentIsDisconnectedAndPausedBeyondTheDeadline() throws Exception {
     Line.Condition line = cluster.brokers().line(ProcessCluster.VICTIM);
-    RunDefinition run = define("agent-away", 9, TWO_OF_THREE);
+    TrainingPlan run = define("agent-away", 9, TWO_OF_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1); // the first round may take longer than its deadline
       theRunGoesOnWithoutTheVictim(run, agent, line::cut, line::mend);
@@ -222,7 +223,7 @@ class ProcessFaultsTest {
 
   /** After the fault, a round closes without the victim. After the cure, it takes part again. */
   private void theRunGoesOnWithoutTheVictim(
-      RunDefinition run, HandmadeAgent agent, Runnable fault, Runnable cure) {
+      TrainingPlan run, HandmadeAgent agent, Runnable fault, Runnable cure) {
     agent.awaitOthers();
     fault.run();
     agent.play(2);
@@ -239,7 +240,7 @@ class ProcessFaultsTest {
 
   @Test
   void agentsClockIsAnHourWrong() throws Exception {
-    RunDefinition run = define("clock-skewed", 3, new Participation(4, 3, TWO_MINUTES, null));
+    TrainingPlan run = define("clock-skewed", 3, new Participation(4, 3, TWO_MINUTES, null));
     cluster.startGuest(run, 2, SkewedClock.argument(directory, Duration.ofHours(1)));
     cluster.startGuest(run, 3, SkewedClock.argument(directory, Duration.ofHours(-1)));
 
@@ -274,7 +275,7 @@ class ProcessFaultsTest {
     cluster.startKeeper(partners, "east", memory);
     cluster.startKeeper(partners, "north", memory);
     JavaProcess keeper = cluster.startKeeperProcess(partners, "west", memory);
-    RunDefinition run = definePrivate("keeper-killed", 3, partners);
+    TrainingPlan run = definePrivate("keeper-killed", 3, partners);
     try (PrivateAgent agent = new PrivateAgent(cluster, run, PRIVATE_AGENT)) {
       agent.answer(0);
       cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
@@ -310,7 +311,7 @@ class ProcessFaultsTest {
 
   @Test
   void pruningServiceIsKilledDuringADecision() throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("pruning-killed", 5, ALL_THREE)
                 .setCheckpointEvery(100) // so the service writes nothing but decisions
@@ -340,7 +341,7 @@ class ProcessFaultsTest {
   /** As in an upgrade. The restarts hit the instances that work for the run. */
   @Test
   void servicesAreRestartedOneByOne() throws Exception {
-    RunDefinition run = define("rolling", 3, ALL_THREE);
+    TrainingPlan run = define("rolling", 3, ALL_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1);
       agent.awaitOthers();

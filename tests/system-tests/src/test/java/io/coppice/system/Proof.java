@@ -1,12 +1,13 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogPosition;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -52,7 +53,7 @@ import java.util.stream.IntStream;
 final class Proof {
 
   private final RunLog log;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Map<Integer, RoundClosed> closed = new TreeMap<>();
   private final Map<ByteBuffer, UpdateSubmitted> submissions = new HashMap<>();
   private final Map<LogPosition, UpdateShard> updates = new HashMap<>();

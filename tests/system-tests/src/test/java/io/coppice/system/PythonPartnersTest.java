@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -7,19 +8,19 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.common.WholeFile;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
-import io.coppice.engine.encoding.Encoding;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.trainer.Nd4jTrainer;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
@@ -115,7 +116,7 @@ class PythonPartnersTest {
       clinic(part, Map.of());
     }
     Process victim = clinic(3, Map.of("HELD_ROUND", "2"));
-    RunDefinition run =
+    TrainingPlan run =
         define(
             "tumours",
             "operator/tumours.npz",
@@ -166,7 +167,7 @@ class PythonPartnersTest {
       Files.writeString(home.resolve("max-epsilon"), "8\n");
       clinic(part, Map.of());
     }
-    RunDefinition run = define("noisy", "operator/tumours.npz", "rounds=3", "privacy.epsilon=8");
+    TrainingPlan run = define("noisy", "operator/tumours.npz", "rounds=3", "privacy.epsilon=8");
 
     RunLog log = finish(run);
 
@@ -217,7 +218,7 @@ class PythonPartnersTest {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of(), "a", "b");
     count(Map.of("ANSWERS", ANSWERS + "n\n"), "c");
-    RunDefinition run = counting("relying", 2, "rounds=2", "privacy.keepers=[a, b]");
+    TrainingPlan run = counting("relying", 2, "rounds=2", "privacy.keepers=[a, b]");
     awaitAbsence(run, "c-agent", AbsenceReason.DECLINED);
     Process script = scripts.removeLast();
     script.children().forEach(ProcessHandle::destroyForcibly);
@@ -238,15 +239,15 @@ class PythonPartnersTest {
   void runsAndPartnersComeAndGo() throws Exception {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of("HELD_ROUND", "0"), "a", "b", "c");
-    RunDefinition old = counting("old", 2, "rounds=9");
+    TrainingPlan old = counting("old", 2, "rounds=9");
     cluster.await(old, "a round is open", log -> log.open().isPresent());
     stoppedRunAndInvitationBlockNothing(old);
     keeperStaysWithoutItsAgent();
     runOfFormerPartnerBlocksNothing(old);
   }
 
-  private void stoppedRunAndInvitationBlockNothing(RunDefinition old) throws Exception {
-    RunDefinition second = counting("second", 2, "rounds=2");
+  private void stoppedRunAndInvitationBlockNothing(TrainingPlan old) throws Exception {
+    TrainingPlan second = counting("second", 2, "rounds=2");
     counting("unfit", 3);
     cluster.kafka().command(old.id(), RunAction.STOP, "", "");
     invitation("d");
@@ -263,7 +264,7 @@ class PythonPartnersTest {
   private void keeperStaysWithoutItsAgent() throws Exception {
     count(Map.of("ANSWERS", "y\n"), "a", "b", "c");
     Process keeper = start("d", COUNTING, Map.of(), invitation("d"), "3");
-    RunDefinition run =
+    TrainingPlan run =
         counting(
             "three-of-four",
             2,
@@ -282,16 +283,16 @@ class PythonPartnersTest {
     assertThat(output("d")).contains("only as a keeper").doesNotContain("run old", "counted");
   }
 
-  private void runOfFormerPartnerBlocksNothing(RunDefinition old) throws Exception {
+  private void runOfFormerPartnerBlocksNothing(TrainingPlan old) throws Exception {
     Files.delete(directory.resolve("b/b/keeper/old.keys"));
     count(Map.of("ANSWERS", ""), "b");
     awaitAbsence(old, "b", AbsenceReason.KEYS);
     killAll();
     coalition.partners().withdraw("c");
     cluster.kafka().command(old.id(), RunAction.RESUME, "", "");
-    RunDefinition brief = counting("brief", 2, "rounds=1");
-    RunDefinition longer = counting("longer", 2, "rounds=3");
-    RunDefinition mistake = counting("mistake", 2, "rounds=1");
+    TrainingPlan brief = counting("brief", 2, "rounds=1");
+    TrainingPlan longer = counting("longer", 2, "rounds=3");
+    TrainingPlan mistake = counting("mistake", 2, "rounds=1");
     cluster.kafka().command(mistake.id(), RunAction.STOP, "", "");
     count(Map.of("ANSWERS", "n\n"), "a");
     count(Map.of("ANSWERS", "y\n"), "b", "d");
@@ -321,12 +322,12 @@ class PythonPartnersTest {
     }
   }
 
-  private RunDefinition counting(String id, int weights, String... settings) throws Exception {
+  private TrainingPlan counting(String id, int weights, String... settings) throws Exception {
     Stream<String> all = Stream.concat(Stream.of("pruning.policy=none"), Stream.of(settings));
     return define(id, "operator/" + weights + ".npz", all.toArray(String[]::new));
   }
 
-  private void awaitAbsence(RunDefinition run, String who, AbsenceReason why) {
+  private void awaitAbsence(TrainingPlan run, String who, AbsenceReason why) {
     cluster.await(
         run,
         who + " says " + why,
@@ -350,7 +351,7 @@ class PythonPartnersTest {
     PartnerHome home = new PartnerHome("east", Files.createDirectory(directory.resolve("east")));
     Invitation invited = Invitation.read(Path.of(invitation("east")));
     home.connect(invited, home.member(invited, Optional.empty()));
-    RunDefinition run =
+    TrainingPlan run =
         define(
             "mixed",
             DIGITS_NETWORK.toString(),
@@ -440,7 +441,7 @@ class PythonPartnersTest {
   void pythonAndJavaComputeTheSameUpdates() throws Exception {
     String way = "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
     start("north", DIGITS, Map.of("https_proxy", way, "no_proxy", ""), invitation("north"), "1");
-    RunDefinition run =
+    TrainingPlan run =
         define(
             "same",
             DIGITS_NETWORK.toString(),
@@ -503,7 +504,7 @@ class PythonPartnersTest {
   }
 
   /** Defines a run as an operator would, when all partners have joined. */
-  private RunDefinition define(String id, String model, String... settings) throws Exception {
+  private TrainingPlan define(String id, String model, String... settings) throws Exception {
     cluster.await(
         "all partners have joined",
         () -> coalition.partners().all().stream().allMatch(partner -> partner.agent().isPresent()));
@@ -526,7 +527,7 @@ class PythonPartnersTest {
   }
 
   /** Verifies the run from its log, and waits until all scripts have ended. */
-  private RunLog finish(RunDefinition run) throws Exception {
+  private RunLog finish(TrainingPlan run) throws Exception {
     try {
       RunLog log = cluster.finish(run);
       for (Process script : scripts) {

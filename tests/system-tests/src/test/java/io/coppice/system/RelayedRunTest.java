@@ -1,15 +1,16 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.privacy.Voucher;
-import io.coppice.run.relay.Invitation;
-import io.coppice.run.relay.Membership;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.privacy.Voucher;
+import io.coppice.protocol.relay.Invitation;
+import io.coppice.protocol.relay.Membership;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.TrainingRun;
@@ -100,9 +101,9 @@ class RelayedRunTest {
     cluster.setWays(ways::get);
   }
 
-  private RunDefinition start(TrainingRun.Builder draft, Path memory) throws InterruptedException {
+  private TrainingPlan start(TrainingRun.Builder draft, Path memory) throws InterruptedException {
     draft.setTraining(Definitions.training(5, 20, 0.1, 0.99)); // as by default
-    RunDefinition run = cluster.define(cluster.makePrivate(draft, partners, AGENTS));
+    TrainingPlan run = cluster.define(cluster.makePrivate(draft, partners, AGENTS));
     cluster.startKeepers(partners, memory);
     for (String agent : AGENTS) {
       cluster.startAgent(run, agent);
@@ -115,7 +116,7 @@ class RelayedRunTest {
     EventLog way = join("agent-1");
     cluster.setWays(name -> name.equals("agent-1") ? way : cluster.kafka());
     proxy.holdUploadsAfter(100_000);
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.small("late-upload", 3, new Participation(2, 2, 1000L, null)).build());
     cluster.startAgent(run, "agent-0");

@@ -1,7 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
@@ -27,12 +28,12 @@ final class Resubmission implements AutoCloseable {
 
   private final LocalCluster cluster;
   private final RunLog original;
-  private final RunDefinition copy;
+  private final TrainingPlan copy;
   private final TransactionalWriter writer;
   private int next;
 
   /** Joins the copy in the name of all agents. */
-  Resubmission(LocalCluster cluster, RunLog original, RunDefinition copy) {
+  Resubmission(LocalCluster cluster, RunLog original, TrainingPlan copy) {
     this.cluster = cluster;
     this.original = original;
     this.copy = copy;

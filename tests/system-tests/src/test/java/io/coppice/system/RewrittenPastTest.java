@@ -1,16 +1,17 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.SignedPast;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.ShardSum;
-import io.coppice.run.ledger.ShardValues;
-import io.coppice.run.log.LogRecord;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.ShardSum;
+import io.coppice.protocol.ledger.ShardValues;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
@@ -60,7 +61,7 @@ class RewrittenPastTest {
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   private static MemoryEvidence original;
-  private static RunDefinition run;
+  private static TrainingPlan run;
 
   @BeforeAll
   static void train(LocalCluster cluster) throws Exception {
@@ -147,7 +148,7 @@ class RewrittenPastTest {
         TestRuns.tiny("private-past", 2, new Participation(3, 3, Definitions.NO_DEADLINE, null));
     definition.getPruning().setPolicy("none");
     cluster.startKeepers(PARTNERS, memory);
-    RunDefinition secret = cluster.define(cluster.makePrivate(definition, PARTNERS, agents));
+    TrainingPlan secret = cluster.define(cluster.makePrivate(definition, PARTNERS, agents));
     for (String agent : agents) {
       cluster.startAgent(secret, agent);
     }

@@ -1,11 +1,12 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunResumed;
@@ -62,7 +63,7 @@ class RunCommandsTest {
         cluster.config().registryUrl());
   }
 
-  private static RunDefinition started(String id, String text) throws IOException {
+  private static TrainingPlan started(String id, String text) throws IOException {
     CommandRun start =
         run("start", "--no-privacy", "--file", file(id + ".yaml", text).toString(), "--run", id);
     assertThat(start.err()).isEmpty();
@@ -85,7 +86,7 @@ class RunCommandsTest {
 
   @Test
   void stopsOneOfSeveralRuns() throws Exception {
-    RunDefinition pruned =
+    TrainingPlan pruned =
         started(
             "pruned",
             """
@@ -93,7 +94,7 @@ class RunCommandsTest {
              training: {local-steps: 2, batch: 5}, evaluation: {every: 2},
              pruning: {reconfigure-every: 2, initial: false}}
             """);
-    RunDefinition sparse =
+    TrainingPlan sparse =
         started(
             "sparse",
             """
@@ -106,7 +107,7 @@ class RunCommandsTest {
             evaluation: {every: 3}
             shard-values: 1000
             """);
-    RunDefinition plain =
+    TrainingPlan plain =
         started(
             "plain",
             """
@@ -214,7 +215,7 @@ class RunCommandsTest {
         "the run is defined",
         () -> cluster.kafka().find(Optional.of("sized")).isPresent(),
         () -> String.valueOf(start.getNow(null)));
-    RunDefinition sized = cluster.kafka().find(Optional.of("sized")).orElseThrow();
+    TrainingPlan sized = cluster.kafka().find(Optional.of("sized")).orElseThrow();
     cluster.startAgent(sized, "e-0");
 
     assertThat(start.get().out()).contains("as ONNX", "of RAM", "That fits --max-size 50kB.");
@@ -223,7 +224,7 @@ class RunCommandsTest {
 
   @Test
   void runsFinishEarly() throws Exception {
-    RunDefinition patient =
+    TrainingPlan patient =
         started(
             "patient",
             """
@@ -231,7 +232,7 @@ class RunCommandsTest {
              training: {learning-rate: 1e-9, batch: 4}, pruning: {policy: none},
              evaluation: {every: 2, patience: 4}}
             """);
-    RunDefinition abandoned =
+    TrainingPlan abandoned =
         started(
             "abandoned",
             """
@@ -263,7 +264,7 @@ class RunCommandsTest {
         .doesNotContain("missing");
   }
 
-  private static void assertEndedEarly(RunDefinition run, String how) throws Exception {
+  private static void assertEndedEarly(TrainingPlan run, String how) throws Exception {
     cluster.await(run, "the end of the run", RunLog::isComplete);
     cluster.awaitAgents(run);
     List<String> call = new ArrayList<>(List.of("audit", "verify", "--quiet", run.id()));

@@ -1,8 +1,9 @@
 package io.coppice.system;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogPosition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
@@ -48,7 +49,7 @@ final class RunLog implements AutoCloseable {
 
   private static final Duration POLL = Duration.ofMillis(50);
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final LogSerdes serdes;
   private final KafkaConsumer<String, byte[]> consumer;
   private final Map<String, Topic> topics = new HashMap<>();
@@ -59,7 +60,7 @@ final class RunLog implements AutoCloseable {
   /**
    * @param isolation {@code read_committed} or {@code read_uncommitted}
    */
-  RunLog(EventLog kafka, RunDefinition run, String isolation) {
+  RunLog(EventLog kafka, TrainingPlan run, String isolation) {
     this.run = run;
     this.serdes = kafka.serdes();
     Map<String, Object> settings = kafka.cluster().kafka();
@@ -88,7 +89,7 @@ final class RunLog implements AutoCloseable {
     leftOut = strange;
   }
 
-  RunDefinition run() {
+  TrainingPlan run() {
     return run;
   }
 

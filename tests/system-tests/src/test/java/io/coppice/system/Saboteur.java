@@ -1,7 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogPosition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;
@@ -47,7 +48,7 @@ final class Saboteur implements AutoCloseable {
   }
 
   private final TestCluster cluster;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final HandmadeAgent agent;
   private final KafkaProducer<String, byte[]> producer;
   private final Map<ByteBuffer, Set<RejectReason>> invalid = new HashMap<>();
@@ -56,7 +57,7 @@ final class Saboteur implements AutoCloseable {
   private int deeds;
   private ByteBuffer refused;
 
-  Saboteur(TestCluster cluster, RunDefinition run) {
+  Saboteur(TestCluster cluster, TrainingPlan run) {
     this.cluster = cluster;
     this.run = run;
     this.agent = new HandmadeAgent(cluster, run, ID);

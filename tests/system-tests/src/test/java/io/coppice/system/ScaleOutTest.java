@@ -1,13 +1,14 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.observe.AggregatorGroup;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.LogKeys;
@@ -47,7 +48,7 @@ class ScaleOutTest {
         JavaProcess victim = aggregator(cluster, "victim").start();
         JavaProcess newcomer = aggregator(cluster, "newcomer")) {
       cluster.awaitAggregators(2);
-      RunDefinition run = cluster.define(definition(runCoordinatedBy(cluster, "victim")));
+      TrainingPlan run = cluster.define(definition(runCoordinatedBy(cluster, "victim")));
       try (TransactionalWriter writer =
           new TransactionalWriter(cluster.config(), "agents", run.id(), Await.LIMIT)) {
         writer.begin();
@@ -99,7 +100,7 @@ class ScaleOutTest {
         TestRuns.prunefl(id, 1, new Participation(AGENTS, AGENTS, Definitions.NO_DEADLINE, null));
     run.getEncoding().setDelta(TensorEncoding.BFLOAT16);
     return run.setShardValues(
-            Math.ceilDiv(RunDefinition.of(run.build(), 0).layout().size(), SHARDS))
+            Math.ceilDiv(TrainingPlan.of(run.build(), 0).layout().size(), SHARDS))
         .build();
   }
 

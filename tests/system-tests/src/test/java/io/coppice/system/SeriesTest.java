@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Lineage;
@@ -8,12 +9,12 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.console.CommandRun;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.Continuation;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.MaskPublished;
@@ -49,7 +50,7 @@ class SeriesTest {
     return cluster.command("run start " + options);
   }
 
-  private RunDefinition started(String options) {
+  private TrainingPlan started(String options) {
     CommandRun start = start(options);
     assertThat(start.exitCode()).as(start.err()).isZero();
     return cluster.kafka().runs().getLast();
@@ -69,7 +70,7 @@ class SeriesTest {
     cluster.close();
   }
 
-  private RunLog train(RunDefinition run) throws InterruptedException {
+  private RunLog train(TrainingPlan run) throws InterruptedException {
     Stream.of(AGENTS)
         .limit(run.definition().getParticipation().getExpectedAgents())
         .forEach(agent -> cluster.startAgent(run, agent));
@@ -89,7 +90,7 @@ class SeriesTest {
     draft.getPruning().setPolicy("units");
     draft.getPruning().setTargetCost(0.3);
     draft.getPruning().setDecisions(MaskPolicy.named("units").schedule(draft.build()));
-    RunDefinition first = cluster.define(cluster.makePrivate(draft, partners, AGENTS));
+    TrainingPlan first = cluster.define(cluster.makePrivate(draft, partners, AGENTS));
     cluster.startKeepers(partners, directory);
     List<MaskPublished> cut = train(first).masks();
     assertThat(cluster.verify(first).masks()).isEqualTo(cut.size() - 1).isGreaterThan(2);
@@ -98,7 +99,7 @@ class SeriesTest {
         started(
             "--run few --no-privacy --model logistic --agents 1 --rounds 2 --pruning none --set data.classes=[0,1,2] --set data.left-out=0.9"));
 
-    RunDefinition second = started("--from last:cut-1");
+    TrainingPlan second = started("--from last:cut-1");
     assertThat(second.id()).isEqualTo("cut-2");
     assertThat(second.definition().getTraining()).isEqualTo(first.definition().getTraining());
     CommandRun early = start("--from last:cut-1");
@@ -116,7 +117,7 @@ class SeriesTest {
     partnersRefuseWhatDoesNotFollow(second);
   }
 
-  private static void unitsOnlyGoAndEndAtTheirCost(RunDefinition run, List<MaskPublished> cut) {
+  private static void unitsOnlyGoAndEndAtTheirCost(TrainingPlan run, List<MaskPublished> cut) {
     List<Mask> masks =
         cut.stream().map(m -> LogTensors.fromLog(run.layout(), m.getLayers())).toList();
     for (int m = 1; m < masks.size(); m++) {
@@ -133,13 +134,13 @@ class SeriesTest {
     assertThat(start("--from last --data ../../data/mnist").out())
         .contains(
             "Continues from run few,", "start without --from", "New classes: 3, 4, 5, 6, 7, 8, 9.");
-    RunDefinition wider = cluster.kafka().runs().getLast();
+    TrainingPlan wider = cluster.kafka().runs().getLast();
     assertThat(train(wider).masks().getLast().getActiveParameters()).isEqualTo(7850);
     assertThat(lineageFault(wider).orElseThrow()).contains("that run is open");
     auditSaysHowFarItChecked(wider);
   }
 
-  private void auditSaysHowFarItChecked(RunDefinition run) throws InterruptedException {
+  private void auditSaysHowFarItChecked(TrainingPlan run) throws InterruptedException {
     assertThat(cluster.verify(run).link().orElseThrow()).endsWith(" is verified.");
     MemoryEvidence own = cluster.evidence(run);
     assertThat(own.verify().link().orElseThrow()).contains("is not checked");
@@ -152,7 +153,7 @@ class SeriesTest {
     assertThat(result.link().orElseThrow()).contains("is not fully checked");
   }
 
-  private void partnersRefuseWhatDoesNotFollow(RunDefinition run) throws InterruptedException {
+  private void partnersRefuseWhatDoesNotFollow(TrainingPlan run) throws InterruptedException {
     assertThat(lineageFault(run)).isEmpty();
     ByteBuffer other = ByteBuffer.allocate(32);
     assertRefused(run, r -> r.getModel().getTensors().getLast().setSha256(other), "weights differ");
@@ -165,24 +166,24 @@ class SeriesTest {
         TrainingRun.newBuilder(run.definition()).setRunId("forged").setSeed(99).build();
     assertThat(
             cluster
-                .verify(RunDefinition.of(reseeded, run.since()))
+                .verify(TrainingPlan.of(reseeded, run.since()))
                 .violation()
                 .orElseThrow()
                 .summary())
         .contains("weights differ");
   }
 
-  private void assertRefused(RunDefinition run, Consumer<TrainingRun> change, String why)
+  private void assertRefused(TrainingPlan run, Consumer<TrainingRun> change, String why)
       throws InterruptedException {
     TrainingRun forged = TrainingRun.newBuilder(run.definition()).build();
     change.accept(forged);
-    assertThat(lineageFault(RunDefinition.of(forged, run.since())).orElseThrow()).contains(why);
+    assertThat(lineageFault(TrainingPlan.of(forged, run.since())).orElseThrow()).contains(why);
   }
 
   /** A log of two runs. */
   private record Both(EvidenceSource older, EvidenceSource newer) implements EvidenceSource {
     @Override
-    public List<RunDefinition> runs() {
+    public List<TrainingPlan> runs() {
       return List.of(older.runs().getFirst(), newer.runs().getFirst());
     }
 
@@ -192,12 +193,12 @@ class SeriesTest {
     }
 
     @Override
-    public RecordCursor read(RunDefinition run, Topic topic, int partition) {
+    public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
       return readFrom(run, topic, partition, 0);
     }
 
     @Override
-    public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
+    public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
       return (older.runs().contains(run) ? older : newer).readFrom(run, topic, partition, offset);
     }
 
@@ -205,7 +206,7 @@ class SeriesTest {
     public void close() {}
   }
 
-  private Optional<String> lineageFault(RunDefinition run) throws InterruptedException {
+  private Optional<String> lineageFault(TrainingPlan run) throws InterruptedException {
     String earlier = run.definition().getModel().getFrom().getRun();
     return Lineage.fault(
         cluster.kafka(), run, cluster.kafka().find(Optional.of(earlier)).orElseThrow());

@@ -1,12 +1,13 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -55,7 +56,7 @@ class SharedFollowerTest {
 
   @Test
   void onlyEarlyReadersShareAFollower(LocalCluster cluster) throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("shared", 2, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
@@ -86,7 +87,7 @@ class SharedFollowerTest {
 
   @Test
   void allReadersRestartAfterAFailure(LocalCluster cluster) throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.tiny("failed", 1, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
@@ -106,7 +107,7 @@ class SharedFollowerTest {
 
   @Test
   void readsOnlyTheNewestCheckpoint(LocalCluster cluster) throws Exception {
-    RunDefinition run = finishWithCheckpoints(cluster, "checkpoints");
+    TrainingPlan run = finishWithCheckpoints(cluster, "checkpoints");
     List<String> keys = new ArrayList<>();
     EventLog log =
         cluster
@@ -126,7 +127,7 @@ class SharedFollowerTest {
 
   @Test
   void prefersTheFirstCheckpointToALaterCopyWithOtherValues(LocalCluster cluster) throws Exception {
-    RunDefinition run = finishWithCheckpoints(cluster, "forged-checkpoint");
+    TrainingPlan run = finishWithCheckpoints(cluster, "forged-checkpoint");
     EventLog log = cluster.kafka();
     Checkpoints.Checkpoint last = Checkpoints.newest(log, run).orElseThrow();
     float[] zeros = new float[last.values().length];
@@ -154,10 +155,10 @@ class SharedFollowerTest {
     }
   }
 
-  private static RunDefinition finishWithCheckpoints(LocalCluster cluster, String id)
+  private static TrainingPlan finishWithCheckpoints(LocalCluster cluster, String id)
       throws InterruptedException {
     Participation one = new Participation(1, 1, Definitions.NO_DEADLINE, null);
-    RunDefinition run = cluster.define(TestRuns.tiny(id, 3, one).setCheckpointEvery(1).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny(id, 3, one).setCheckpointEvery(1).build());
     cluster.startAgent(run, "agent-0");
     cluster.finish(run);
     cluster.await(
@@ -168,7 +169,7 @@ class SharedFollowerTest {
   }
 
   /** The round of the checkpoint that a new follower starts from. */
-  private static int startOf(EventLog log, RunDefinition run) {
+  private static int startOf(EventLog log, TrainingPlan run) {
     try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, new Told())) {
       while (!follower.isCaughtUp()) {
         follower.poll(POLL);
@@ -178,7 +179,7 @@ class SharedFollowerTest {
   }
 
   /** The model after the last round. */
-  private static RunModel modelAfter(RunDefinition run, SharedFollower follower)
+  private static RunModel modelAfter(TrainingPlan run, SharedFollower follower)
       throws InterruptedException {
     while (follower.model().filter(model -> model.round() == run.lastRound()).isEmpty()) {
       follower.poll(POLL);

@@ -1,9 +1,10 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.testing.Definitions;
 import org.junit.jupiter.api.Test;
@@ -16,7 +17,7 @@ class ShortRunTest {
   @Test
   void agentsTrainAPrunedModelAndTheAuditRecomputesIt(LocalCluster cluster) throws Exception {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    RunDefinition run = cluster.define(TestRuns.tiny("short", 4, both).build());
+    TrainingPlan run = cluster.define(TestRuns.tiny("short", 4, both).build());
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
 

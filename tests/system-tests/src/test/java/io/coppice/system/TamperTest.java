@@ -1,14 +1,15 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.Violation;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
@@ -71,7 +72,7 @@ class TamperTest {
 
   @BeforeAll
   static void train(LocalCluster cluster) throws Exception {
-    RunDefinition run =
+    TrainingPlan run =
         cluster.define(
             TestRuns.prunefl(
                     "tampered", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
@@ -101,7 +102,7 @@ class TamperTest {
     seal = verified.head();
   }
 
-  private static void submitForged(LocalCluster cluster, RunDefinition run) {
+  private static void submitForged(LocalCluster cluster, TrainingPlan run) {
     UpdateSubmitted forged = Submissions.of(run.id(), 0, AGENT);
     forged.setSignature(ByteBuffer.allocate(64));
     try (TransactionalWriter writer =

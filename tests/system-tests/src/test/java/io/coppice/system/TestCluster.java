@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
@@ -11,10 +12,10 @@ import io.coppice.consent.Terms;
 import io.coppice.console.CommandRun;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.TransactionalWriter;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
@@ -153,27 +154,27 @@ abstract class TestCluster implements AutoCloseable {
   }
 
   /** Waits until every agent has left a complete run. */
-  abstract void awaitAgents(RunDefinition run) throws InterruptedException;
+  abstract void awaitAgents(TrainingPlan run) throws InterruptedException;
 
   /** The last output of everybody, for tests that wait in vain. */
   abstract String lastWords();
 
-  RunDefinition define(TrainingRun run) throws InterruptedException {
+  TrainingPlan define(TrainingRun run) throws InterruptedException {
     return kafka().define(run);
   }
 
   /** The committed records of a run, as far as they have been read. */
-  RunLog log(RunDefinition run) {
+  RunLog log(TrainingPlan run) {
     return logs.computeIfAbsent(run.id(), id -> new RunLog(kafka(), run, "read_committed"));
   }
 
   /** A copy of all records of a run, committed or not. The caller closes it. */
-  RunLog uncommitted(RunDefinition run) {
+  RunLog uncommitted(TrainingPlan run) {
     return new RunLog(kafka(), run, "read_uncommitted");
   }
 
   /** Waits until a condition holds for the log of a run. */
-  RunLog await(RunDefinition run, String what, Predicate<RunLog> found) {
+  RunLog await(TrainingPlan run, String what, Predicate<RunLog> found) {
     RunLog log = log(run);
     Await.until(
         what,
@@ -190,14 +191,14 @@ abstract class TestCluster implements AutoCloseable {
   }
 
   /** Waits until a run is complete, and verifies that its whole log follows from the updates. */
-  RunLog finish(RunDefinition run) throws InterruptedException {
+  RunLog finish(TrainingPlan run) throws InterruptedException {
     RunLog log = finishAmidMutants(run);
     audit(run);
     return log;
   }
 
   /** Audits a finished run, which must have no faults. */
-  Verification audit(RunDefinition run) throws InterruptedException {
+  Verification audit(TrainingPlan run) throws InterruptedException {
     Verification verification = verify(run);
     assertThat(verification.violation()).isEmpty();
     assertThat(verification.pending()).isEmpty();
@@ -208,7 +209,7 @@ abstract class TestCluster implements AutoCloseable {
   }
 
   /** Like {@link #finish}, but without the audit, which would report forged records. */
-  RunLog finishAmidMutants(RunDefinition run) throws InterruptedException {
+  RunLog finishAmidMutants(TrainingPlan run) throws InterruptedException {
     RunLog log = await(run, "the run is complete", RunLog::isComplete);
     awaitAgents(run);
     await(run, "every submission has its verdict", l -> Proof.withoutVerdict(l).isEmpty());
@@ -217,14 +218,14 @@ abstract class TestCluster implements AutoCloseable {
   }
 
   /** The result of an audit of a run. */
-  Verification verify(RunDefinition run) throws InterruptedException {
+  Verification verify(TrainingPlan run) throws InterruptedException {
     try (KafkaEvidence evidence = new KafkaEvidence(kafka())) {
       return new RunVerifier(evidence, run, RunVerifier.Options.all(), verdict -> {}).verify();
     }
   }
 
   /** A copy of a run's records for tampering. */
-  MemoryEvidence evidence(RunDefinition run) {
+  MemoryEvidence evidence(TrainingPlan run) {
     try (KafkaEvidence evidence = new KafkaEvidence(kafka())) {
       return new MemoryEvidence(evidence, run);
     }
@@ -270,7 +271,7 @@ abstract class TestCluster implements AutoCloseable {
   /** Joins a run by hand. */
   void join(
       TransactionalWriter writer,
-      RunDefinition run,
+      TrainingPlan run,
       String id,
       KeyPair keys,
       int samples,

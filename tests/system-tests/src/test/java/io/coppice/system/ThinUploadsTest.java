@@ -1,8 +1,9 @@
 package io.coppice.system;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -27,7 +28,7 @@ class ThinUploadsTest {
         TestRuns.prunefl("eight-bits", 3, new Participation(2, 2, Definitions.NO_DEADLINE, null))
             .setShardValues(16_000);
     run.getEncoding().setImportance(TensorEncoding.UFLOAT8);
-    RunDefinition definition = cluster.define(run.build());
+    TrainingPlan definition = cluster.define(run.build());
     for (String agent : AGENTS) {
       cluster.startAgent(definition, agent);
     }

@@ -1,13 +1,15 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
@@ -66,7 +68,7 @@ class VerifierMutantsTest {
   private final Map<String, KeyPair> keys = new HashMap<>();
   private final List<String> missed = new ArrayList<>();
   private LocalCluster cluster;
-  private RunDefinition run;
+  private TrainingPlan run;
   private MemoryEvidence original;
   private RunVerifier.Options sealed;
 
@@ -161,7 +163,7 @@ class VerifierMutantsTest {
     replace(log, record, inserted);
     Verification verification;
     try {
-      if (log.find(Optional.of(run.id())).isEmpty()) {
+      if (Plans.find(log, Optional.of(run.id())).isEmpty()) {
         return true; // the run no longer exists
       }
       verification = log.verify(sealed);

@@ -11,7 +11,7 @@ import io.coppice.common.HttpPort;
 import io.coppice.common.HttpPort.Answer;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.pruning.service.PruningProgram;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.LedgerEntry;

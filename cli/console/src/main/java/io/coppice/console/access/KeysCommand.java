@@ -3,7 +3,7 @@ package io.coppice.console.access;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.LocalPartners;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;

@@ -1,5 +1,7 @@
 package io.coppice.console.audit;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -16,9 +18,9 @@ import io.coppice.common.user.UserError;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.view.EventText;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
 import java.util.List;
@@ -65,7 +67,7 @@ final class AuditVerifyCommand extends Subcommand {
     try (EvidenceOption.Open open = evidence.open()) {
       List<FileFault> faults = faults(open);
       failed = !faults.isEmpty();
-      for (RunDefinition run : runs(open)) {
+      for (TrainingPlan run : runs(open)) {
         failed |= !verify(open.source(), run, options, faults);
       }
     }
@@ -84,21 +86,21 @@ final class AuditVerifyCommand extends Subcommand {
   }
 
   /** The named run, or the bundle's, or all. */
-  private List<RunDefinition> runs(EvidenceOption.Open open) {
-    List<RunDefinition> all = open.runs();
+  private List<TrainingPlan> runs(EvidenceOption.Open open) {
+    List<TrainingPlan> all = open.runs();
     if (runId != null || open.bundle().isPresent() || all.isEmpty()) {
       return List.of(open.run(runId));
     }
     if (all.size() > 1 && (seal != null || toRound != null)) {
       throw UserError.badInput(
           "--seal and --to-round need the name of one run: %s.",
-          all.stream().map(RunDefinition::id).collect(Collectors.joining(", ")));
+          all.stream().map(TrainingPlan::id).collect(Collectors.joining(", ")));
     }
     return all;
   }
 
   private boolean verify(
-      EvidenceSource source, RunDefinition run, RunVerifier.Options options, List<FileFault> faults)
+      EvidenceSource source, TrainingPlan run, RunVerifier.Options options, List<FileFault> faults)
       throws InterruptedException {
     int last = toRound == null ? run.lastRound() : Math.min(toRound, run.lastRound());
     ArrayNode rounds = JSON.createArrayNode();
@@ -126,7 +128,7 @@ final class AuditVerifyCommand extends Subcommand {
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());
     } else if (result.holds() && faults.isEmpty()) {
-      print(result, run, PrivacyGuarantee.of(run, source::runs), seconds);
+      print(result, run, PrivacyGuarantee.of(run, () -> Plans.among(source.runs())), seconds);
     } else {
       printFaults(result, faults);
     }
@@ -192,7 +194,7 @@ final class AuditVerifyCommand extends Subcommand {
   }
 
   private void print(
-      Verification result, RunDefinition run, PrivacyGuarantee protection, double seconds) {
+      Verification result, TrainingPlan run, PrivacyGuarantee protection, double seconds) {
     boolean pruned = run.firstRound() < 0 && result.rounds() > 0;
     out.printf(
         "%nRecomputed bit for bit: %s%s, %s, %s and %s. Compared: %s.%n",
@@ -258,7 +260,7 @@ final class AuditVerifyCommand extends Subcommand {
   }
 
   /** What nobody could have changed without the agents' keys, and what only the seal protects. */
-  private void printSigned(RunDefinition run, Verification result) {
+  private void printSigned(TrainingPlan run, Verification result) {
     SignedPast signed = result.signedPast();
     if (signed.lastRound() == null) {
       return;

@@ -1,14 +1,16 @@
 package io.coppice.console.audit;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import java.util.List;
@@ -48,9 +50,8 @@ final class EvidenceOption {
      * @param runId null for the newest run, or the bundle's
      * @throws UserError if there is none
      */
-    RunDefinition run(String runId) {
-      RunDefinition run =
-          read(() -> source.find(Optional.ofNullable(runId)))
+    TrainingPlan run(String runId) {
+      RunDefinition run = read(() -> source.find(Optional.ofNullable(runId)))
               .orElseThrow(
                   () ->
                       UserError.badInput(
@@ -60,12 +61,14 @@ final class EvidenceOption {
       if (owned instanceof OpenLog open) {
         open.log().checkNotArchived(run);
       }
-      return run;
+      try {
+return TrainingPlan.of(run.definition(), run.since()); // verification names any other fault
+} catch (RuntimeException _) { return Plans.require(run); }
     }
 
     /** All runs, oldest first. */
-    List<RunDefinition> runs() {
-      return read(source::runs);
+    List<TrainingPlan> runs() {
+      return Plans.among(read(source::runs));
     }
 
     private <T> T read(Supplier<T> definitions) {

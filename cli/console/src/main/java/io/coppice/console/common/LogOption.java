@@ -3,7 +3,7 @@ package io.coppice.console.common;
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;

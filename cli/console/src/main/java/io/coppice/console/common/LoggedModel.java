@@ -1,12 +1,14 @@
 package io.coppice.console.common;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.view.RoundProgress;
@@ -31,8 +33,8 @@ public final class LoggedModel {
   public static ModelCard find(OpenLog open, Optional<String> runId, Optional<Integer> round)
       throws InterruptedException {
     String name = runId.map(id -> " " + id).orElse("");
-    RunDefinition run =
-        open.log().runs().reversed().stream()
+    TrainingPlan run =
+        Plans.all(open.log()).reversed().stream()
             .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
@@ -46,7 +48,7 @@ public final class LoggedModel {
   }
 
   /** Folds the model of a run. */
-  public static TrainedModel find(OpenLog open, RunDefinition run, Optional<Integer> round) {
+  public static TrainedModel find(OpenLog open, TrainingPlan run, Optional<Integer> round) {
     round.ifPresent(wanted -> checkRound(run, wanted));
     RunModel model =
         (round.isEmpty()
@@ -64,7 +66,7 @@ public final class LoggedModel {
     return TrainedModels.of(open.log(), run, model);
   }
 
-  private static void checkRound(RunDefinition run, int round) {
+  private static void checkRound(TrainingPlan run, int round) {
     int first = run.firstRound() - 1;
     if (round < first || round > run.lastRound()) {
       throw UserError.badInput(

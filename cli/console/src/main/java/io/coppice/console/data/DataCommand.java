@@ -1,5 +1,6 @@
 package io.coppice.console.data;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.common.user.DataFormatException;
@@ -17,7 +18,7 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -144,10 +145,10 @@ public final class DataCommand {
           Shell.coppice(), Shell.quoted(target));
     }
 
-    private RunDefinition run() {
+    private TrainingPlan run() {
       TrainingRun run =
           RunPlanner.plan(new Overrides().file(file), Facts.of(Purpose.CHECK)).definition();
-      return RunDefinition.of(run, 0);
+      return TrainingPlan.of(run, 0);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.console.data;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 
@@ -26,7 +27,7 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.TrainingDefaults;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
@@ -97,7 +98,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
    *
    * @param file the run's definition
    */
-  public void printFit(Dataset data, RunDefinition run, Path file) {
+  public void printFit(Dataset data, TrainingPlan run, Path file) {
     Dataset fitted = run.preprocess(data);
     out.printf("%s fits %s.%n", path, file);
     finish(

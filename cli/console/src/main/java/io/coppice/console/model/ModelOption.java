@@ -1,5 +1,7 @@
 package io.coppice.console.model;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -8,8 +10,8 @@ import io.coppice.data.Dataset;
 import io.coppice.experiments.demo.Demo;
 import io.coppice.inference.PhotoChecks;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.RunModels;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -77,7 +79,7 @@ final class ModelOption {
   }
 
   private static ModelCard knowing(ModelCard card, EventLog log, Dataset photos) {
-    RunDefinition run = log.find(Optional.of(card.model().run())).orElseThrow();
+    TrainingPlan run = Plans.find(log, Optional.of(card.model().run())).orElseThrow();
     return RunModels.sum(card.model().round(), log, run)
         .map(sum -> UserError.reading("--data", () -> card.knowing(run, sum, photos, true)))
         .orElse(card);

@@ -1,5 +1,7 @@
 package io.coppice.console.model;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
@@ -18,8 +20,8 @@ import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PruningSavings;
@@ -61,7 +63,7 @@ public final class ResultCommand extends Subcommand {
     out.holdWarnings();
     try (OpenLog open = log.open()) {
       RunView view = finished(open).settled(open.log());
-      RunDefinition run = view.run();
+      TrainingPlan run = view.run();
       open.log().checkNotArchived(run);
       if (view.lastClosedRound() < 0) {
         throw UserError.failed(
@@ -127,7 +129,7 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** A checkpoint would be faster, but the operator could add a forged one after the audit. */
-  private static TrainedModel recompute(OpenLog open, RunDefinition run, int round)
+  private static TrainedModel recompute(OpenLog open, TrainingPlan run, int round)
       throws InterruptedException {
     try (KafkaEvidence evidence = KafkaEvidence.live(open.log(), run)) {
       Lineage.Replay replay =
@@ -138,7 +140,7 @@ public final class ResultCommand extends Subcommand {
     }
   }
 
-  private static UserError notVerified(RunDefinition run, Violation why) {
+  private static UserError notVerified(TrainingPlan run, Violation why) {
     return UserError.failed(
         why, "Run %s is NOT verified, so its model is not fetched: %s", run.id(), why.getMessage());
   }
@@ -161,7 +163,7 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** Fails before the verification, which takes long. */
-  private Dataset readData(RunDefinition run) {
+  private Dataset readData(TrainingPlan run) {
     Dataset own = Datasets.open(data, Split.TEST);
     run.preprocess(own);
     return own;
@@ -185,7 +187,7 @@ public final class ResultCommand extends Subcommand {
   private RunView finished(OpenLog open) {
     return RunView.of(
             open.log(),
-            open.log().runs().stream()
+            Plans.all(open.log()).stream()
                 .filter(run -> runId == null ? !run.countsRawValues() : run.id().equals(runId))
                 .toList())
         .stream()
@@ -200,7 +202,7 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** Verifies the run, and keeps the proof. */
-  private Verified verify(OpenLog open, RunDefinition run, Path directory)
+  private Verified verify(OpenLog open, TrainingPlan run, Path directory)
       throws InterruptedException, IOException {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
         ProgressLine line = new ProgressLine(err, "verifying")) {

@@ -1,11 +1,12 @@
 package io.coppice.console.run;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunArchiver;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import picocli.CommandLine.ArgGroup;
@@ -33,7 +34,7 @@ final class RunArchiveCommand extends Subcommand {
   protected void execute() throws Exception {
     cluster.checkOperator();
     EventLog log = cluster.open();
-    RunDefinition run = RunArgument.find(log, runId);
+    TrainingPlan run = RunArgument.find(log, runId);
     RunArchiver.Result result;
     try (ProgressLine line = new ProgressLine(err, "export")) {
       result = new RunArchiver(cluster, log, archive, line::show).archive(run, endsSeries);

@@ -1,9 +1,13 @@
 package io.coppice.console.run;
 
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.RunView;
 import java.util.List;
 import picocli.CommandLine.Parameters;
@@ -19,14 +23,17 @@ final class RunArgument {
   /**
    * Finds the run.
    *
-   * @throws UserError if there is none, or several are unfinished
+   * @throws UserError if there is none, several are unfinished, or agents refuse its definition
    */
-  RunDefinition find(EventLog log) {
-    return find(log, runId);
-  }
+  TrainingPlan find(EventLog log) { return find(log, runId); }
 
-  static RunDefinition find(EventLog log, String runId) {
-    List<RunDefinition> runs = log.runs();
+static TrainingPlan find(EventLog log, String runId) { return Plans.require(definition(log, runId)); }
+
+/** Like {@link #find}, but also finds a run that agents refuse. */
+RunDefinition definition(EventLog log) { return definition(log, runId); }
+
+private static RunDefinition definition(EventLog log, String runId) {
+List<RunDefinition> runs = log.runs();
     if (runs.isEmpty()) {
       throw UserError.notYet("The log has no run yet: 'coppice run start' defines one.");
     }
@@ -42,9 +49,7 @@ final class RunArgument {
     List<RunDefinition> unfinished =
         runs.size() == 1
             ? runs
-            : RunView.of(log, runs).stream()
-                .filter(view -> view.finished().isEmpty())
-                .map(RunView::run)
+            : log.states(runs).stream().filter(state -> state.phase() != Phase.FINISHED).map(RunState::run)
                 .toList();
     if (unfinished.size() > 1) {
       throw UserError.badInput("Several runs are unfinished; name one: " + names(unfinished) + ".");

@@ -1,5 +1,8 @@
 package io.coppice.console.run;
 
+import io.coppice.protocol.RunDefinition;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.coppice.console.common.LogOption;
@@ -25,15 +28,18 @@ final class RunListCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
-      List<RunView> runs = RunView.of(open.log(), open.log().runs()).reversed();
+      List<RunDefinition> all = open.log().runs();
+List<RunView> runs = RunView.of(open.log(), Plans.among(all)).reversed();
       if (json) {
         ArrayNode list = new ObjectMapper().createArrayNode();
         runs.forEach(run -> list.add(RunJson.of(run)));
-        out.println(list.toPrettyString());
-      } else if (runs.isEmpty()) {
+        for (RunDefinition run : all) { Plans.refusal(run).ifPresent(why -> list.addObject().put("run", run.id()).put("state", "refused").put("warning", why)); }
+out.println(list.toPrettyString());
+      } else if (all.isEmpty()) {
         out.println("The log has no run yet.");
       } else {
         new StatusText(out).print(runs);
+all.forEach(run -> Plans.refusal(run).ifPresent(out::println));
       }
     }
   }

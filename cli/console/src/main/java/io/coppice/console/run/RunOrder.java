@@ -1,8 +1,10 @@
 package io.coppice.console.run;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.common.user.UserError;
 import io.coppice.host.RunControl;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
 import io.coppice.service.ClusterOptions;
@@ -42,10 +44,16 @@ final class RunOrder {
       throws InterruptedException {
     UserError.checkAtLeast("--timeout", timeoutSeconds, 1);
     EventLog log = cluster.open();
-    try (RunView view = new RunView(log, run.find(log))) {
+    RunDefinition found = run.definition(log);
+PrintWriter out = spec.commandLine().getOut();
+if (action == RunAction.FINISH && Plans.fault(found).isPresent()) {
+log.command(found.id(), action, "agents refuse its definition", "");
+out.printf("Run %s was asked to finish.%n", found.id());
+return;
+}
+try (RunView view = new RunView(log, Plans.require(found))) {
       new RunControl(log, view.readHistory(), Duration.ofSeconds(timeoutSeconds))
           .issue(action, agent, reason);
-      PrintWriter out = spec.commandLine().getOut();
       tell.accept(view, out);
     }
   }

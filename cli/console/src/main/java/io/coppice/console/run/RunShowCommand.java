@@ -1,10 +1,12 @@
 package io.coppice.console.run;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.TextTable;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Settings;
@@ -33,8 +35,8 @@ final class RunShowCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
-      RunDefinition found = run.find(open.log());
-      print(found.definition(), PrivacyGuarantee.of(found, open.log()::runs).promise());
+      TrainingPlan found = run.find(open.log());
+      print(found.definition(), PrivacyGuarantee.of(found, () -> Plans.all(open.log())).promise());
     }
   }
 

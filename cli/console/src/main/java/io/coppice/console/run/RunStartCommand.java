@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.RunOptions;
@@ -7,8 +8,8 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunStarter;
 import io.coppice.planner.Overrides;
 import io.coppice.relay.Coalition;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
@@ -81,7 +82,7 @@ final class RunStartCommand extends Subcommand {
             ifAbsent,
             dryRun,
             spec.root().commandLine().getParseResult().originalArgs());
-    Optional<RunDefinition> run =
+    Optional<TrainingPlan> run =
         new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out, details())
             .start(overrides, this::accepts);
     if (run.isPresent()) {
@@ -100,7 +101,7 @@ final class RunStartCommand extends Subcommand {
     return String.valueOf(console.readLine()).strip().matches("(?i)y(es)?");
   }
 
-  private void show(EventLog log, RunDefinition run) throws InterruptedException {
+  private void show(EventLog log, TrainingPlan run) throws InterruptedException {
     try (StopSignal stop = new StopSignal()) {
       if (RunView.of(log, run).finished().isPresent()) {
         out.printf(

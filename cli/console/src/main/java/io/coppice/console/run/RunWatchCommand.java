@@ -1,13 +1,14 @@
 package io.coppice.console.run;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
@@ -33,7 +34,7 @@ final class RunWatchCommand extends Subcommand {
   protected void execute() throws Exception {
     try (StopSignal stop = new StopSignal()) {
       EventLog log = stop.untilThere(err, cluster::open);
-      RunDefinition found = stop.untilThere(err, () -> run.find(log));
+      TrainingPlan found = stop.untilThere(err, () -> run.find(log));
       watch(log, found, stop, cluster.given(), /* showsSize= */ false, out);
     }
   }
@@ -47,7 +48,7 @@ final class RunWatchCommand extends Subcommand {
    */
   static void watch(
       EventLog log,
-      RunDefinition run,
+      TrainingPlan run,
       StopSignal stop,
       String options,
       boolean showsSize,

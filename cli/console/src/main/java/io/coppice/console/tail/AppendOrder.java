@@ -1,7 +1,7 @@
 package io.coppice.console.tail;
 
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.Place;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.Place;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -6,7 +6,7 @@ import static io.coppice.common.Figures.count;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.planner.SettingsText;
-import io.coppice.run.ledger.ShardValues;
+import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.TrainingRun;

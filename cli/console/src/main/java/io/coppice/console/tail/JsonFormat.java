@@ -2,7 +2,7 @@ package io.coppice.console.tail;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Digests;
 import java.nio.ByteBuffer;
 import java.util.Collection;

@@ -1,9 +1,9 @@
 package io.coppice.console.tail;
 
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.Place;
-import io.coppice.run.log.RecordSource;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.RecordSource;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.ArrayList;

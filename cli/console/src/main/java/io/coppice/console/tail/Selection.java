@@ -1,7 +1,7 @@
 package io.coppice.console.tail;
 
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectedRecord;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.coppice.console.tail;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.LogTensors;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.LogTensors;
 import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.Optional;

@@ -3,7 +3,7 @@ package io.coppice.console.tail;
 import static io.coppice.common.Figures.count;
 
 import io.coppice.common.PlainText;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Topic;
 import java.time.Instant;
 import java.time.ZoneOffset;

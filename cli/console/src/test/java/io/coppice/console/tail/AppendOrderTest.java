@@ -2,8 +2,8 @@ package io.coppice.console.tail;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.Place;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.Place;
 import io.coppice.schemas.Topic;
 import java.util.ArrayList;
 import java.util.Comparator;

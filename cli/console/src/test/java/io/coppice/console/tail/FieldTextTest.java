@@ -2,7 +2,7 @@ package io.coppice.console.tail;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.encoding.Encoding;
+import io.coppice.common.encoding.Encoding;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.IntStream;

@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;

@@ -3,10 +3,10 @@ package io.coppice.console.tail;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RecordSource;
-import io.coppice.run.log.SharedReader;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RecordSource;
+import io.coppice.protocol.log.SharedReader;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;

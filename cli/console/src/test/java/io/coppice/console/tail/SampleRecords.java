@@ -1,8 +1,8 @@
 package io.coppice.console.tail;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.LogRecord;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contribution;

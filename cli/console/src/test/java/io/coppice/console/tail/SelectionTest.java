@@ -18,7 +18,7 @@ import static io.coppice.console.tail.SampleRecords.unreadable;
 import static io.coppice.console.tail.SampleRecords.update;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CheckpointShard;

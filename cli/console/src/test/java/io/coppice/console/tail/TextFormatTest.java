@@ -8,7 +8,7 @@ import static io.coppice.console.tail.SampleRecords.tombstone;
 import static io.coppice.console.tail.SampleRecords.unreadable;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;

@@ -1,5 +1,7 @@
 package io.coppice.experiments.compare;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Shell;
@@ -13,8 +15,8 @@ import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunJson;
@@ -197,7 +199,7 @@ public final class Comparison {
     EventLog log = federation.log();
     Plan plan = plan(policy, needsSource(policy) ? sourceDensity(log) : UNKNOWN);
     TrainingRun run = plan.named(runId(policy));
-    RunDefinition defined =
+    TrainingPlan defined =
         federation.define(run, plan.weights(run), options.given, "The log holds", "--out");
     try (RunView view = new RunView(log, defined).readHistory()) {
       List<AgentData> shares = data.share(defined.definition());
@@ -236,7 +238,7 @@ public final class Comparison {
 
   /** The final density of the run that others take over from. */
   private static double sourceDensity(EventLog log) {
-    RunDefinition run = log.find(Optional.of(runId(SOURCE))).orElseThrow();
+    TrainingPlan run = Plans.find(log, Optional.of(runId(SOURCE))).orElseThrow();
     return log.masks(run).lastEntry().getValue().getDensity();
   }
 

@@ -5,7 +5,7 @@ import static io.coppice.common.Figures.decimals;
 import static io.coppice.common.Figures.duration;
 
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;

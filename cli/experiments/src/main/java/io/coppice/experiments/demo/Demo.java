@@ -1,5 +1,7 @@
 package io.coppice.experiments.demo;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
@@ -25,9 +27,9 @@ import io.coppice.planner.SettingsText;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Footprint;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
@@ -111,7 +113,7 @@ public record Demo(
 
   /** The figures of a run, and those of its model on the test data. */
   private record Outcome(
-      RunDefinition run,
+      TrainingPlan run,
       ObjectNode json,
       Optional<MetricsSummary> verdict,
       Assessment assessment) {}
@@ -159,11 +161,11 @@ public record Demo(
       LocalData data, List<AgentData> shares, boolean isDetailed, Federation federation)
       throws InterruptedException {
     EventLog log = federation.log();
-    Optional<RunDefinition> existing =
-        log.find(Optional.empty()).filter(found -> !found.countsRawValues());
+    Optional<TrainingPlan> existing =
+        Plans.find(log, Optional.empty()).filter(found -> !found.countsRawValues());
     String id =
         existing
-            .map(RunDefinition::id)
+            .map(TrainingPlan::id)
             .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
     Plan plan = data.plan();
@@ -175,7 +177,7 @@ public record Demo(
       plan.explain(details);
     }
     TrainingRun run = plan.named(id);
-    RunDefinition defined =
+    TrainingPlan defined =
         federation.define(run, plan.weights(run), given, directory + " holds", "--dir");
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
     SettingsText.summary(defined).forEach(out::println);
@@ -213,7 +215,7 @@ public record Demo(
     (note.isWarning() ? out : details).println(note);
   }
 
-  private void describePrivacy(RunDefinition run, LocalData data, List<AgentData> shares) {
+  private void describePrivacy(TrainingPlan run, LocalData data, List<AgentData> shares) {
     if (!run.isPrivate()) {
       say(
           "Readers of the log can see every agent's update. --privacy hides them, and --epsilon 8"
@@ -239,7 +241,7 @@ public record Demo(
   }
 
   /** The samples that neither train nor validate. */
-  private static int unusedSamples(RunDefinition run, AgentData own) {
+  private static int unusedSamples(TrainingPlan run, AgentData own) {
     AgentData used = own.preprocess(run);
     int validating = run.holdsOut() ? used.holdOut().map(Dataset::size).orElse(0) : 0;
     return own.train().size() - used.train().size() - validating;
@@ -272,7 +274,7 @@ public record Demo(
     }
   }
 
-  private void describeModel(RunDefinition run, ModelCard card, ObjectNode json) {
+  private void describeModel(TrainingPlan run, ModelCard card, ObjectNode json) {
     TrainedModel model = card.model();
     run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
     try {
@@ -312,7 +314,7 @@ public record Demo(
     }
   }
 
-  private void verify(EventLog log, RunDefinition run) throws InterruptedException {
+  private void verify(EventLog log, TrainingPlan run) throws InterruptedException {
     try (KafkaEvidence evidence = new KafkaEvidence(log)) {
       Verification result =
           new RunVerifier(evidence, run, RunVerifier.Options.all(), _ -> {}).verify();
@@ -330,7 +332,7 @@ public record Demo(
     out.flush();
   }
 
-  private void printCommands(RunDefinition run, Assessment assessment) {
+  private void printCommands(TrainingPlan run, Assessment assessment) {
     String coppice = Shell.coppice();
     String dir = Shell.quoted(directory);
     say("%nThe log is in %s (%s). Next:", directory, Figures.bytes(DiskSpace.used(directory)));

@@ -1,5 +1,6 @@
 package io.coppice.experiments.demo;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -12,8 +13,8 @@ import io.coppice.data.Dataset;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.models.Personalisation;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -62,7 +63,7 @@ final class SiteTable {
   SiteTable(EventLog log, RunView view, LocalData data, Path directory)
       throws InterruptedException {
     this.directory = directory;
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     TrainedModel common =
         TrainedModels.of(
             log,

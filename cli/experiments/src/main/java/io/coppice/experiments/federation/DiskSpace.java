@@ -1,9 +1,10 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
@@ -49,7 +50,7 @@ public final class DiskSpace {
 
   /** What a run writes if nothing is pruned. */
   static double mostBytes(TrainingRun settings) {
-    RunDefinition run = RunDefinition.of(settings, 0);
+    TrainingPlan run = TrainingPlan.of(settings, 0);
     Integer participants = settings.getParticipation().getParticipants();
     double agents =
         participants == null ? settings.getParticipation().getExpectedAgents() : participants;
@@ -67,7 +68,7 @@ public final class DiskSpace {
   }
 
   /** Bytes per value of a round's updates and aggregate. */
-  private static double bytes(RunDefinition run, ShardKind kind, double agents) {
+  private static double bytes(TrainingPlan run, ShardKind kind, double agents) {
     return agents * LogTensors.encoding(run.encoding(kind)).bytesPerValue()
         + LogTensors.encoding(run.aggregateEncoding(kind)).bytesPerValue();
   }

@@ -1,5 +1,8 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -29,10 +32,10 @@ import io.coppice.planner.SettingsText;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.run.AgentData;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.SharedReader;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.SharedReader;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -132,7 +135,7 @@ public final class Federation implements AutoCloseable {
    * @param option that names the directory of the log
    * @throws UserError if the log's run has other settings
    */
-  public RunDefinition define(
+  public TrainingPlan define(
       TrainingRun run,
       IntFunction<List<CheckpointShard>> weights,
       Overrides given,
@@ -143,9 +146,9 @@ public final class Federation implements AutoCloseable {
     if (run.getPrivacy() != null && sharedReader == null) {
       sharedReader = new SharedReader(log.cluster());
     }
-    Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
+    Optional<TrainingPlan> existing = Plans.find(log, Optional.of(run.getRunId()));
     if (existing.isEmpty()) {
-      return log.define(run, weights);
+      return Plans.define(log, run, weights);
     }
     Failures.throwIf(
         SettingsText.difference(existing.get().definition(), run),
@@ -172,10 +175,10 @@ public final class Federation implements AutoCloseable {
     if (wanted.isEmpty()) {
       return;
     }
-    Optional<RunDefinition> newest = log.find(Optional.empty());
-    if (newest.map(RunDefinition::countsRawValues).orElse(true)) {
-      String id = newest.map(RunDefinition::id).orElse(Histograms.idBefore(training));
-      RunDefinition run =
+    Optional<TrainingPlan> newest = Plans.find(log, Optional.empty());
+    if (newest.map(TrainingPlan::countsRawValues).orElse(true)) {
+      String id = newest.map(TrainingPlan::id).orElse(Histograms.idBefore(training));
+      TrainingPlan run =
           define(
               TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build(),
               _ -> List.of(),
@@ -189,7 +192,7 @@ public final class Federation implements AutoCloseable {
       }
     }
     // A log without histograms has a run with other settings, which defining it will say.
-    for (RunDefinition run : log.runs()) {
+    for (TrainingPlan run : Plans.all(log)) {
       if (run.countsRawValues()
           && run.dataSpec().equals(LogData.read(wanted.get()))
           && data.plan().statistics().isPresent()) {
@@ -199,7 +202,7 @@ public final class Federation implements AutoCloseable {
   }
 
   /** Starts the keepers with the first private run. They also serve those that follow. */
-  private void startKeepers(RunDefinition run) {
+  private void startKeepers(TrainingPlan run) {
     if (!keepers.isEmpty()) {
       return;
     }
@@ -214,7 +217,7 @@ public final class Federation implements AutoCloseable {
                   name,
                   key(directory, name).pair(),
                   ConsentPolicy.of(
-                      Terms.TRIAL.with(Terms.Listed.of(known, Settings.MIN_PARTNERS, List.of()))),
+                      Terms.TRIAL.with(Terms.Listed.of(known, DefinitionRules.MIN_PARTNERS, List.of()))),
                   true),
               created(directory.resolve("keepers").resolve(name)),
               new SimpleMeterRegistry());
@@ -234,7 +237,7 @@ public final class Federation implements AutoCloseable {
       throws InterruptedException {
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     startKeepers(view.run());
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     List<AgentRunner> agents = new ArrayList<>();
     for (int a = 0; a < data.size(); a++) {
       String id = LocalPartners.agentId(a, data.size());

@@ -1,5 +1,7 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.DeviceLink;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
@@ -29,7 +31,7 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.planner.Simulation;
 import io.coppice.planner.TrainingDefaults;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
@@ -144,7 +146,7 @@ public final class LocalData {
       facts =
           facts.with(
               LocalPartners.of(
-                  Math.max(Settings.MIN_PARTNERS, simulation.shares(given)),
+                  Math.max(DefinitionRules.MIN_PARTNERS, simulation.shares(given)),
                   name -> known.computeIfAbsent(name, keys)));
     }
   }
@@ -274,7 +276,7 @@ public final class LocalData {
     Stream<Diagnostic> fitted =
         parts.isHeldOut()
             ? Stream.empty()
-            : RunDefinition.of(run, 0).preprocess(test).notes().stream();
+            : TrainingPlan.of(run, 0).preprocess(test).notes().stream();
     return Notes.ordered(
         Stream.concat(
             Stream.concat(notes.stream(), plan.diagnostics().stream()),
@@ -333,7 +335,7 @@ public final class LocalData {
    * @throws UserError if the run does not fit the data or the link
    */
   public List<AgentData> share(TrainingRun run) {
-    RunDefinition definition = RunDefinition.of(run, 0);
+    TrainingPlan definition = TrainingPlan.of(run, 0);
     UserError.reading("--model", definition::architecture);
     UserError.reading("--data", () -> definition.preprocess(train));
     UserError.reading("--data", () -> definition.preprocess(test));
@@ -365,7 +367,7 @@ public final class LocalData {
   }
 
   /** Each agent limits a record by itself, so a person at two agents would count twice. */
-  private void checkRecords(RunDefinition run, List<AgentData> agents) {
+  private void checkRecords(TrainingPlan run, List<AgentData> agents) {
     UserError.reading("--data", () -> run.preprocessToTrain(train));
     if (agents.stream().mapToInt(agent -> agent.train().records().length).sum()
         > train.records().length) {
@@ -377,7 +379,7 @@ public final class LocalData {
   }
 
   /** Checks that agents have enough people. Otherwise they would refuse, and the run would wait. */
-  private void checkPeople(RunDefinition run, List<AgentData> agents) {
+  private void checkPeople(TrainingPlan run, List<AgentData> agents) {
     int fewest =
         agents.stream()
             .map(agent -> UserError.reading("--data", () -> run.preprocessToTrain(agent.train())))

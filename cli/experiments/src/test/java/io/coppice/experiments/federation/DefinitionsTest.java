@@ -1,5 +1,6 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,7 +11,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
@@ -22,9 +23,9 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
 import io.coppice.run.Algorithm;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
-import io.coppice.run.relay.NoiseTerms;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ContentDigest;
@@ -171,7 +172,7 @@ class DefinitionsTest {
     NoiseTerms.Need need = NoiseTerms.Need.valueOf(who[2]);
     Facts facts = start(data, partners, need, given, runs);
     for (int next = 3; next < cells.length; next++) {
-      RunDefinition earlier = RunDefinition.of(runs.getLast(), 0);
+      TrainingPlan earlier = TrainingPlan.of(runs.getLast(), 0);
       facts =
           coalition(partners, need)
               .with(

@@ -1,9 +1,9 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.schemas.WrittenSchema;
 import java.io.IOException;
 import java.io.UncheckedIOException;

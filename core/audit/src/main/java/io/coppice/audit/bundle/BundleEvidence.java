@@ -2,12 +2,12 @@ package io.coppice.audit.bundle;
 
 import static io.coppice.common.Preconditions.unless;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
@@ -75,7 +75,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
       return Optional.empty();
     }
     try {
-      return Optional.of(RunDefinition.of(run, log.timestamp()));
+      return Optional.of(RunDefinition.stated(run, log.timestamp()));
     } catch (RuntimeException e) {
       throw new UnreadableLogException(
           new LogPosition(log.topic(), log.partition(), log.offset()),

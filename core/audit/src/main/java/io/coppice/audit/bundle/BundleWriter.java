@@ -1,11 +1,11 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.ShortLedger;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.ShortLedger;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;

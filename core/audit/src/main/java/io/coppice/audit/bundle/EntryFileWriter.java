@@ -1,6 +1,6 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
 import java.io.BufferedOutputStream;

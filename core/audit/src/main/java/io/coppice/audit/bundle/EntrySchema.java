@@ -2,7 +2,7 @@ package io.coppice.audit.bundle;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedRecords;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;

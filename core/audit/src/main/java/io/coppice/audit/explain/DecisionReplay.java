@@ -1,11 +1,12 @@
 package io.coppice.audit.explain;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.DecisionFigures;
 import io.coppice.audit.RoundReader;
 import io.coppice.audit.RoundReader.Round;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
@@ -24,7 +25,7 @@ import java.util.Optional;
  */
 final class DecisionReplay {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final int round;
   private final Decider decider;
   private Round read;
@@ -36,7 +37,7 @@ final class DecisionReplay {
    * @throws IllegalArgumentException if the policy is not installed, or cannot decide from these
    *     records
    */
-  DecisionReplay(EvidenceSource source, RunDefinition run, int round) {
+  DecisionReplay(EvidenceSource source, TrainingPlan run, int round) {
     this.run = run;
     this.round = round;
     this.decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);

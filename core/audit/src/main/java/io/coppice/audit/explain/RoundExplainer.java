@@ -1,5 +1,6 @@
 package io.coppice.audit.explain;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.explain.Explanation.LayerChange;
 import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.MaskInForce;
@@ -7,13 +8,13 @@ import io.coppice.audit.explain.Explanation.Outcome;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundRecords.Found;
 import io.coppice.common.user.UserError;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.pruning.CostModel;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EvidenceSource;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.Contributor;
@@ -38,7 +39,7 @@ import java.util.stream.Stream;
  * Explains rounds of a run. If a mask was decided after a round, folds the model and repeats the
  * decision. Memory holds a few models.
  */
-public record RoundExplainer(EvidenceSource source, RunDefinition run) {
+public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
 
   /**
    * Explains a round.

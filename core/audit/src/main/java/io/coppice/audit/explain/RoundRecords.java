@@ -1,14 +1,15 @@
 package io.coppice.audit.explain;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.explain.Explanation.Closing;
 import io.coppice.audit.explain.Explanation.Contribution;
 import io.coppice.audit.explain.Explanation.Facts;
 import io.coppice.audit.explain.Explanation.Opening;
 import io.coppice.audit.explain.Explanation.Rejection;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DroppedSum;
@@ -48,7 +49,7 @@ final class RoundRecords {
   /**
    * @throws IllegalStateException if the log lacks the round's end or its mask
    */
-  RoundRecords(EvidenceSource source, RunDefinition run, int round) {
+  RoundRecords(EvidenceSource source, TrainingPlan run, int round) {
     source.forEach(run, run.ledger(), LedgerEntry.class, (at, entry) -> take(at, entry, round));
     if (closed == null) {
       throw new IllegalStateException(

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.audit.records.SmallRun;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.io.ByteArrayOutputStream;

@@ -1,12 +1,13 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.RandomRecords;
@@ -34,7 +35,7 @@ class BundleRoundTripTest {
   private static final List<Topic> TOPICS =
       Arrays.stream(Topic.values()).filter(topic -> !topic.isInternal()).toList();
 
-  private final RunDefinition run = RunDefinition.of(Definitions.run("run").build(), 0);
+  private final TrainingPlan run = TrainingPlan.of(Definitions.run("run").build(), 0);
   private Path directory;
 
   @BeforeTry

@@ -1,5 +1,6 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -7,9 +8,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.audit.records.SmallRun;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogFormat;
@@ -48,7 +49,7 @@ class BundleWriterTest {
     run.round(0, 0, run.full(), new float[run.full().activeParameters()], "a", "b");
   }
 
-  private BundleManifest write(RunDefinition definition) throws IOException {
+  private BundleManifest write(TrainingPlan definition) throws IOException {
     return new BundleWriter(log, "somewhere", "1.0").write(definition, bundle, f -> {});
   }
 

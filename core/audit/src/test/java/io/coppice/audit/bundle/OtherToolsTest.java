@@ -1,9 +1,10 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;
@@ -36,7 +37,7 @@ class OtherToolsTest {
     Path bundle = Repository.file("core/audit/src/test/resources/bundles/iterative");
     List<String> expected = new ArrayList<>();
     try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
-      RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
+      TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
       evidence.forEach(
           run,
           Topic.ROUNDS,

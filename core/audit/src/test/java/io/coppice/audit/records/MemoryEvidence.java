@@ -1,11 +1,12 @@
 package io.coppice.audit.records;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
-import io.coppice.run.log.RecordCursor;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.RecordCursor;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -44,7 +45,7 @@ public final class MemoryEvidence implements EvidenceSource {
   }
 
   /** A copy of what a log holds of a run. */
-  public MemoryEvidence(EvidenceSource source, RunDefinition run) {
+  public MemoryEvidence(EvidenceSource source, TrainingPlan run) {
     for (Topic topic : Topic.values()) {
       if (!topic.isInternal()) {
         partitions.put(topic, source.partitions(topic));
@@ -156,17 +157,17 @@ public final class MemoryEvidence implements EvidenceSource {
   }
 
   @Override
-  public List<RunDefinition> runs() {
+  public List<TrainingPlan> runs() {
     return all(Topic.RUNS).stream()
         .flatMap(record -> definition(record).stream())
-        .sorted(Comparator.comparingLong(RunDefinition::since))
+        .sorted(Comparator.comparingLong(TrainingPlan::since))
         .toList();
   }
 
-  private static Optional<RunDefinition> definition(LogRecord record) {
+  private static Optional<TrainingPlan> definition(LogRecord record) {
     try {
       return record.value() instanceof TrainingRun defined
-          ? Optional.of(RunDefinition.of(defined, record.timestamp()))
+          ? Optional.of(TrainingPlan.of(defined, record.timestamp()))
           : Optional.empty();
     } catch (RuntimeException e) {
       return Optional.empty(); // Log.runs skips invalid definitions, too.
@@ -179,12 +180,12 @@ public final class MemoryEvidence implements EvidenceSource {
   }
 
   @Override
-  public RecordCursor read(RunDefinition of, Topic topic, int partition) {
+  public RecordCursor read(TrainingPlan of, Topic topic, int partition) {
     return readFrom(of, topic, partition, 0);
   }
 
   @Override
-  public RecordCursor readFrom(RunDefinition of, Topic topic, int partition, long offset) {
+  public RecordCursor readFrom(TrainingPlan of, Topic topic, int partition, long offset) {
     Iterator<LogRecord> records =
         in(topic, partition).tailMap(offset, true).values().stream()
             .filter(record -> LogKeys.isOfRun(record.key(), of.id()))

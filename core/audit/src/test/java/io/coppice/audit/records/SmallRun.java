@@ -1,10 +1,12 @@
 package io.coppice.audit.records;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.Shards;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.Shards;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
@@ -39,9 +41,9 @@ public final class SmallRun {
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   private final MemoryEvidence log;
-  private final RunDefinition run;
+  private final TrainingPlan run;
 
-  private SmallRun(MemoryEvidence log, RunDefinition run) {
+  private SmallRun(MemoryEvidence log, TrainingPlan run) {
     this.log = log;
     this.run = run;
   }
@@ -49,10 +51,10 @@ public final class SmallRun {
   /** Defines a run. */
   public static SmallRun define(MemoryEvidence log, TrainingRun definition) {
     log.add(Topic.RUNS, 0, definition.getRunId(), definition);
-    return new SmallRun(log, RunDefinition.of(definition, log.runs().getLast().since()));
+    return new SmallRun(log, TrainingPlan.of(definition, Plans.all(log).getLast().since()));
   }
 
-  public RunDefinition run() {
+  public TrainingPlan run() {
     return run;
   }
 

@@ -2,7 +2,7 @@ package io.coppice.engine.nn;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import java.nio.ByteBuffer;
 import java.util.List;
 

@@ -4,8 +4,8 @@ import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import java.util.List;
 import java.util.function.DoubleSupplier;
 import java.util.stream.Stream;

@@ -2,8 +2,8 @@ package io.coppice.engine.nn;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor.Role;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

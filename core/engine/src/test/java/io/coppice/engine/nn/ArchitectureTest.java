@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import java.util.Arrays;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;

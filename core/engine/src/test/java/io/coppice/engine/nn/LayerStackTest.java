@@ -3,8 +3,8 @@ package io.coppice.engine.nn;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.LayerSpec.BatchNorm;
 import io.coppice.engine.nn.LayerSpec.Convolution;
 import io.coppice.engine.nn.LayerSpec.DepthwiseConvolution;

@@ -1,6 +1,6 @@
 package io.coppice.engine.nn;
 
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterTensor.Role;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

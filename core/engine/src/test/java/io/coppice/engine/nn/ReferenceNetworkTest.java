@@ -3,7 +3,7 @@ package io.coppice.engine.nn;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.LayerSpec.Activation;
 import io.coppice.engine.nn.LayerSpec.AveragePool;
 import io.coppice.engine.nn.LayerSpec.BatchNorm;

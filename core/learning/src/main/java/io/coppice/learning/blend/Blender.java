@@ -2,8 +2,8 @@ package io.coppice.learning.blend;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

@@ -6,8 +6,8 @@ import static java.util.stream.Collectors.joining;
 
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.LayerSpec;

@@ -1,6 +1,6 @@
 package io.coppice.learning.export;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.onnx.OnnxNetwork;

@@ -1,8 +1,8 @@
 package io.coppice.learning.export;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;

@@ -3,7 +3,7 @@ package io.coppice.learning.onnx;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.learning.training.BoostedTrees.SLOTS;
 
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;

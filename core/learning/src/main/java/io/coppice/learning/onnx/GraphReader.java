@@ -3,7 +3,7 @@ package io.coppice.learning.onnx;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.KaimingUniform;
 import io.coppice.engine.nn.LayerSpec;

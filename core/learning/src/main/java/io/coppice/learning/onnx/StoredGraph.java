@@ -1,7 +1,7 @@
 package io.coppice.learning.onnx;
 
 import com.google.protobuf.UnsafeByteOperations;
-import io.coppice.engine.encoding.Encoding;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;

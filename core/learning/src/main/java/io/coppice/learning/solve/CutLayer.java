@@ -2,9 +2,9 @@ package io.coppice.learning.solve;
 
 import static io.coppice.learning.solve.CuttableChannels.BLOCK;
 
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.pruning.Units;
 import java.util.ArrayList;
 import java.util.Arrays;

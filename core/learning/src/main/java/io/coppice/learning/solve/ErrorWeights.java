@@ -1,6 +1,6 @@
 package io.coppice.learning.solve;
 
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.pruning.Units;

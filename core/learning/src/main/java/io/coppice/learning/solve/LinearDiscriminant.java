@@ -5,9 +5,9 @@ import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.pruning.CompactStack;

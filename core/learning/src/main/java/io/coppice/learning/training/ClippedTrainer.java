@@ -5,7 +5,7 @@ import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import java.util.function.BooleanSupplier;

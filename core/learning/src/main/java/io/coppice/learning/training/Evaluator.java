@@ -4,7 +4,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;

@@ -1,5 +1,6 @@
 package io.coppice.learning.training;
 
+import io.coppice.common.model.DecisionRounds;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.random.SplitMix64;
@@ -8,8 +9,8 @@ import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.pruning.CostModel;
@@ -37,7 +38,7 @@ import java.util.concurrent.CancellationException;
 public final class InitialPruner {
 
   /** Steps of a local round, or fewer if there are fewer batches. */
-  public static final int STEPS = 10;
+  public static final int STEPS = DecisionRounds.INITIAL_STEPS;
 
   /**
    * How the stage runs, as a valid definition says. Counts are in local rounds.

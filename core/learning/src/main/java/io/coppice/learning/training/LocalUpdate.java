@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 
 /**
  * The result of an agent's local training.

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
 import io.coppice.engine.Network;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.RandomMask;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

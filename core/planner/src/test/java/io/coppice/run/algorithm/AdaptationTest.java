@@ -1,5 +1,7 @@
 package io.coppice.run.algorithm;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.BatchSequence;
@@ -7,12 +9,12 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Plans;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.Decider;
@@ -45,7 +47,7 @@ class AdaptationTest {
   private static final String SETTINGS =
       System.getProperty("coppice.settings", "model.input=1x14x14,training.local-steps=5");
 
-  private record Trained(RunDefinition run, RunModel model, double accuracy, double cost) {}
+  private record Trained(TrainingPlan run, RunModel model, double accuracy, double cost) {}
 
   private final Datasets.Parts mnist =
       Datasets.parts(Repository.file("data/mnist"), Optional.empty());
@@ -101,7 +103,7 @@ class AdaptationTest {
             .set("seed=" + seed)
             .set("model.classes=" + classes);
     Stream.of(SETTINGS.split(",")).forEach(draft::set);
-    RunDefinition run = RunDefinition.of(draft.complete().build(), 0);
+    TrainingPlan run = TrainingPlan.of(draft.complete().build(), 0);
     return train(run, run.initialParameters(), world);
   }
 
@@ -115,10 +117,10 @@ class AdaptationTest {
             draft, Plans.after(earlier.run, earlier.model.mask(), DataSpec.numbered(10).classes()));
     float[] parameters = ContinuedModel.parameters(earlier.run, earlier.model, run);
     run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> parameters));
-    return train(RunDefinition.of(run, 0), parameters, world);
+    return train(TrainingPlan.of(run, 0), parameters, world);
   }
 
-  private Trained train(RunDefinition run, float[] parameters, UnaryOperator<Dataset> world) {
+  private Trained train(TrainingPlan run, float[] parameters, UnaryOperator<Dataset> world) {
     Dataset data = shrunk(world.apply(mnist.train()), run);
     long seed = run.definition().getSeed();
     int steps = run.definition().getTraining().getLocalSteps();
@@ -175,7 +177,7 @@ class AdaptationTest {
   }
 
   /** As large as the run takes them. */
-  private static Dataset shrunk(Dataset data, RunDefinition run) {
+  private static Dataset shrunk(Dataset data, TrainingPlan run) {
     int side = run.architecture().width();
     int factor = SIDE / side;
     float[][] images = new float[data.size()][side * side];

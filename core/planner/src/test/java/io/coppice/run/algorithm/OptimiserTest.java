@@ -1,17 +1,18 @@
 package io.coppice.run.algorithm;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.engine.model.ParameterTensor.Role;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.planner.Overrides;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
@@ -29,14 +30,14 @@ class OptimiserTest {
 
   private static final double RATE = 0.03;
 
-  private static RunDefinition run(ServerOptimiser rule) {
+  private static TrainingPlan run(ServerOptimiser rule) {
     TrainingRun definition = TestRecords.definition().build();
     definition.getTraining().setServerOptimiser(rule);
     definition.getTraining().setServerLearningRate(RATE);
-    return RunDefinition.of(definition, 0);
+    return TrainingPlan.of(definition, 0);
   }
 
-  private static Optimiser started(RunDefinition run, Mask mask) {
+  private static Optimiser started(TrainingPlan run, Mask mask) {
     Optimiser optimiser = new Optimiser(run);
     optimiser.restore(run.initialParameters(), mask);
     return optimiser;
@@ -60,8 +61,8 @@ class OptimiserTest {
   @ParameterizedTest
   @CsvSource({"lenet5, 0.1", "tiny, 0.3"})
   void theFirstMomentDependsOnTheNetwork(String network, double share) {
-    RunDefinition run =
-        RunDefinition.of(new Overrides().set("model.network=" + network).complete().build(), 0);
+    TrainingPlan run =
+        TrainingPlan.of(new Overrides().set("model.network=" + network).complete().build(), 0);
     float[] mean = new float[run.layout().size()];
     Arrays.fill(mean, 1);
     double rate = run.definition().getTraining().getServerLearningRate();
@@ -73,7 +74,7 @@ class OptimiserTest {
   @ParameterizedTest
   @EnumSource
   void aParameterTakesTheSameStepsUnderEveryMask(ServerOptimiser rule) {
-    RunDefinition run = run(rule);
+    TrainingPlan run = run(rule);
     Mask full = Mask.full(run.layout());
     Mask even = TestRecords.half(run, 0);
     Optimiser dense = started(run, full);
@@ -87,7 +88,7 @@ class OptimiserTest {
   @ParameterizedTest
   @EnumSource
   void stepsAfterACheckpointAreTheSame(ServerOptimiser rule) {
-    RunDefinition run = run(rule);
+    TrainingPlan run = run(rule);
     Mask full = Mask.full(run.layout());
     Mask even = TestRecords.half(run, 0);
     List<Mask> masks = List.of(full, full, even, full, full);
@@ -111,7 +112,7 @@ class OptimiserTest {
 
   @Test
   void momentsOfPrunedWeightsStartAgain() {
-    RunDefinition run = run(ServerOptimiser.ADAM);
+    TrainingPlan run = run(ServerOptimiser.ADAM);
     Mask full = Mask.full(run.layout());
     Mask even = TestRecords.half(run, 0);
     float[] ones = new float[full.activeParameters()];
@@ -129,7 +130,7 @@ class OptimiserTest {
   @ParameterizedTest
   @EnumSource(names = "PLAIN", mode = EnumSource.Mode.EXCLUDE)
   void aVoidShardChangesNothing(ServerOptimiser rule) {
-    RunDefinition run = run(rule);
+    TrainingPlan run = run(rule);
     Mask full = Mask.full(run.layout());
     Optimiser optimiser = started(run, full);
     float[] model = new float[run.layout().size()];
@@ -152,7 +153,7 @@ class OptimiserTest {
   @Test
   @Tag("slow")
   void statisticsTakeTheMean() {
-    RunDefinition run = drafted("model.network=resnet18", "training.server-optimiser=adam");
+    TrainingPlan run = drafted("model.network=resnet18", "training.server-optimiser=adam");
     Mask full = Mask.full(run.layout());
     float[] mean = mean(full, 0);
     float[] step = step(started(run, full), mean);
@@ -172,7 +173,7 @@ class OptimiserTest {
     "adam, 0.69130 0.57706 0.46137 0.37653 0.31862"
   })
   void lossesAreThoseOfFlower(String rule, String expected) {
-    RunDefinition run =
+    TrainingPlan run =
         drafted(
             "model.network=logistic",
             "model.input=[1, 2, 2]",
@@ -213,10 +214,10 @@ class OptimiserTest {
     return Dataset.ofFloats(new Dataset.Shape(1, 2, 2, 3), inputs, classes);
   }
 
-  private static RunDefinition drafted(String... settings) {
+  private static TrainingPlan drafted(String... settings) {
     Overrides draft = new Overrides();
     List.of(settings).forEach(draft::set);
     TrainingRun definition = draft.complete().setRunId("run").setCreatedAt(Instant.EPOCH).build();
-    return RunDefinition.of(definition, 0);
+    return TrainingPlan.of(definition, 0);
   }
 }

@@ -9,7 +9,7 @@ import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.run.relay.CachedFile;
+import io.coppice.protocol.relay.CachedFile;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.ModelDefinition;

@@ -1,14 +1,15 @@
 package io.coppice.run.validation;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
@@ -49,8 +50,8 @@ class RoundControlTest {
             .set("data.classes=[a, b]")
             .set("data.columns=[{name: x, kind: number}]");
     Stream.of(settings).forEach(given::set);
-    RunDefinition run =
-        RunDefinition.of(
+    TrainingPlan run =
+        TrainingPlan.of(
             RunPlanner.plan(given, Facts.of(Purpose.OPERATOR).with(LocalPartners.of(3, _ -> KEY)))
                 .definition(),
             0);

@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -10,8 +11,8 @@ import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Overrides;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvaluationRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RoundEvaluated;
@@ -40,16 +41,16 @@ class MetricsSummaryTest {
 
   private static final String WEIGHTS = "src/test/resources/gru.npz";
 
-  private static RunDefinition run(DataDefinition.Builder data) {
+  private static TrainingPlan run(DataDefinition.Builder data) {
     TrainingRun.Builder run = Definitions.run("run");
     run.setData(data.setMeans(List.of()).setDeviations(List.of()).build());
-    return RunDefinition.of(run.build(), 0);
+    return TrainingPlan.of(run.build(), 0);
   }
 
-  private static final RunDefinition CLASSES =
+  private static final TrainingPlan CLASSES =
       run(DataDefinition.newBuilder().setClasses(List.of("cat", "dog", "gnu")));
 
-  private static RoundEvaluated evaluated(RunDefinition run, Metrics answers) {
+  private static RoundEvaluated evaluated(TrainingPlan run, Metrics answers) {
     return EvaluationRecords.toLog(
         run, 3, "evaluator", new Evaluation(answers, 0.25, 100), 1, System.nanoTime());
   }
@@ -103,7 +104,7 @@ class MetricsSummaryTest {
 
   @Test
   void errorsOfNumbersHaveTheirUnit() {
-    RunDefinition prices =
+    TrainingPlan prices =
         run(
             DataDefinition.newBuilder()
                 .setClasses(List.of())
@@ -125,7 +126,7 @@ class MetricsSummaryTest {
   @Test
   void networksWithoutLayersMayAnswerAnything() {
     TrainingRun defined = new Overrides().set("model.file=" + WEIGHTS).complete().build();
-    RunDefinition run = RunDefinition.of(defined, 0);
+    TrainingPlan run = TrainingPlan.of(defined, 0);
     assertThat(new MetricsSummary(run, evaluated(run, EVEN)).recall())
         .contains("90 % of 0, 85 % of 1, 100 % of 2");
     assertThat(new MetricsSummary(run, evaluated(run, NUMBERS)))
@@ -192,8 +193,8 @@ class MetricsSummaryTest {
         .forEach(id -> agents.put(id, Signatures.encode(Signatures.newKeyPair().getPublic())));
     TrainingRun secret =
         new Partners("east", "north", "west").makePrivate(Definitions.run("run"), agents).build();
-    assertThat(evaluated(RunDefinition.of(secret, 0), EVEN).getAnswers()).isNotNull();
+    assertThat(evaluated(TrainingPlan.of(secret, 0), EVEN).getAnswers()).isNotNull();
     secret.getEvaluation().setMode(EvaluationMode.FEDERATED);
-    assertThat(evaluated(RunDefinition.of(secret, 0), EVEN).getAnswers()).isNull();
+    assertThat(evaluated(TrainingPlan.of(secret, 0), EVEN).getAnswers()).isNull();
   }
 }

@@ -1,20 +1,21 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
 import io.coppice.pruning.Growth;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TestRecords;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.log.LogReader.Entry;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAccepted;
@@ -63,8 +64,8 @@ class RunViewTest {
   void namesAgentsThatStayAwayUntilTheyJoin() {
     KeyPair keys = Signatures.newKeyPair();
     ByteBuffer key = Signatures.encode(keys.getPublic());
-    RunDefinition run =
-        RunDefinition.of(
+    TrainingPlan run =
+        TrainingPlan.of(
             Definitions.run("run").setTrustedKeys(List.of(Definitions.trusted("a", key))).build(),
             42);
     RunState state = new RunState(run);
@@ -98,7 +99,7 @@ class RunViewTest {
                 List.of(Definitions.trusted("a", key), Definitions.trusted("b", spare)));
     definition.getParticipation().setExpectedAgents(1);
     definition.getParticipation().setQuorum(1);
-    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
@@ -121,7 +122,7 @@ class RunViewTest {
     ByteBuffer key = Signatures.encode(Signatures.newKeyPair().getPublic());
     TrainingRun.Builder definition =
         Definitions.run("run").setTrustedKeys(List.of(Definitions.trusted("a", key)));
-    RunDefinition run = RunDefinition.of(definition.setCreatedAt(defined).build(), 42);
+    TrainingPlan run = TrainingPlan.of(definition.setCreatedAt(defined).build(), 42);
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, new RunState(run), new RunAccepted(ContentDigest.of(run.definition()), defined));
     return view;
@@ -131,7 +132,7 @@ class RunViewTest {
   void namesSlowAgentsUntilTheyKeepUp() {
     TrainingRun.Builder definition =
         Definitions.run("run").setTraining(Definitions.training(25, 10, 0.1, 1.0));
-    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
@@ -168,7 +169,7 @@ class RunViewTest {
         new Entry(Topic.METRICS, 0, 0, at, "run", serdes.metrics.serialize("metrics", metric)));
   }
 
-  private void stayAway(RunView view, RunDefinition run, KeyPair keys) {
+  private void stayAway(RunView view, TrainingPlan run, KeyPair keys) {
     take(
         view,
         Topic.METRICS,
@@ -191,7 +192,7 @@ class RunViewTest {
                     .setTargetMean(280_000.0)
                     .setTargetDeviation(118_000.0)
                     .build());
-    RunDefinition run = RunDefinition.of(prices.build(), 42);
+    TrainingPlan run = TrainingPlan.of(prices.build(), 42);
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
@@ -245,10 +246,10 @@ class RunViewTest {
                   Growth.withClasses(
                       earlier.run().initialParameters(), earlier.run().layout(), layout)));
     }
-    return play(RunDefinition.of(definition.build(), 42), earlier, evaluations);
+    return play(TrainingPlan.of(definition.build(), 42), earlier, evaluations);
   }
 
-  private RunView play(RunDefinition run, RunView earlier, Evaluation... evaluations) {
+  private RunView play(TrainingPlan run, RunView earlier, Evaluation... evaluations) {
     int first = earlier == null ? 0 : -1;
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, () -> List.of(earlier.run(), run));
@@ -367,7 +368,7 @@ class RunViewTest {
     definition.setMaxMacs(maxMacs).getPruning().setTargetCost(maxMacs == null ? 0.25 : null);
     definition.getPruning().setDecisions(new DecisionSchedule(1, 1, 1, DecisionUpload.NOTHING));
     definition.getEncoding().setDelta(TensorEncoding.BFLOAT16);
-    return play(RunDefinition.of(definition.build(), 42), null, evaluations);
+    return play(TrainingPlan.of(definition.build(), 42), null, evaluations);
   }
 
   @Test
@@ -460,7 +461,7 @@ class RunViewTest {
   @Test
   void savingsDoNotCountQuantisation() {
     RunView view = cut(right(90, 90, 0.3), right(90, 90, 0.3), right(90, 90, 0.3));
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     TrainedModel model =
         new TrainedModel(
             "run",
@@ -491,7 +492,7 @@ class RunViewTest {
   }
 
   private void close(
-      RunView view, RunDefinition run, RunState state, MaskPublished mask, int round) {
+      RunView view, TrainingPlan run, RunState state, MaskPublished mask, int round) {
     List<Contributor> contributors =
         state.participants().keySet().stream()
             .map(id -> new Contributor(id, 100L, ByteBuffer.allocate(ContentDigest.BYTES)))

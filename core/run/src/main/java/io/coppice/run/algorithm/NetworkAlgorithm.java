@@ -1,17 +1,18 @@
 package io.coppice.run.algorithm;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
-import io.coppice.run.UpdateShape;
+import io.coppice.protocol.UpdateShape;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
@@ -36,7 +37,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
     if (!ImportedNetwork.isBuiltIn(run)) {
       return ImportedNetwork.layout(run.getModel());
     }
-    ParameterLayout layout = RunDefinition.architecture(run).layout();
+    ParameterLayout layout = TrainingPlan.architecture(run).layout();
     checkArgument(
         run.getModel() == null || layout.equals(ImportedNetwork.layout(run.getModel())),
         "The network differs from that of the earlier run; start without --from.");
@@ -44,12 +45,12 @@ public abstract class NetworkAlgorithm implements Algorithm {
   }
 
   @Override
-  public float[] initialState(RunDefinition run) {
+  public float[] initialState(TrainingPlan run) {
     return InitialParameters.of(run.architecture(), run.definition().getSeed());
   }
 
   @Override
-  public void check(RunDefinition run, Problems problems) {
+  public void check(TrainingPlan run, Problems problems) {
     problems.expect(
         !run.hasExactSums(),
         Settings.AGGREGATE_ENCODING,
@@ -57,14 +58,10 @@ public abstract class NetworkAlgorithm implements Algorithm {
         name());
   }
 
-  @Override
-  public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
-    return new UpdateShape(run.shards(), mask.getActiveParameters(), run.uploadValues(round));
-  }
 
   /** Noise protects against any scaling, and would not hide a refusal. */
   @Override
-  public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+  public AgentData prepare(TrainingPlan run, AgentData data, IntConsumer checkPeople) {
     AgentData fitted = Algorithm.super.prepare(run, data, checkPeople);
     Optional<String> fault =
         run.isPrivate() && !run.hasDifferentialPrivacy()
@@ -77,7 +74,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
   }
 
   @Override
-  public ServerStep server(RunDefinition run) {
+  public ServerStep server(TrainingPlan run) {
     return new Optimiser(run);
   }
 }

@@ -1,7 +1,8 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
 import io.coppice.run.settings.Settings;
@@ -20,7 +21,7 @@ import java.util.BitSet;
  */
 final class Optimiser implements ServerStep {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final ServerOptimiser rule;
   private final double rate;
 
@@ -44,7 +45,7 @@ final class Optimiser implements ServerStep {
   /** Whether the moments are still those before round 0, which checkpoints leave out. */
   private boolean isFresh = true;
 
-  Optimiser(RunDefinition run) {
+  Optimiser(TrainingPlan run) {
     this.run = run;
     this.rule = run.definition().getTraining().getServerOptimiser();
     this.rate = run.definition().getTraining().getServerLearningRate();

@@ -1,10 +1,11 @@
 package io.coppice.run.algorithm;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
@@ -12,14 +13,14 @@ import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Problems;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;
 import io.coppice.run.UpdateLimits;
-import io.coppice.run.UpdateShape;
+import io.coppice.protocol.UpdateShape;
 import io.coppice.run.Values;
-import io.coppice.run.privacy.FixedPoint;
+import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EvaluationMode;
@@ -64,20 +65,20 @@ public abstract class SumAlgorithm implements Algorithm {
    * @param data those of an agent; with differential privacy, those of one privacy unit
    * @param earlier the totals of all earlier rounds
    */
-  public abstract long[] sum(RunDefinition run, Dataset data, List<long[]> earlier);
+  public abstract long[] sum(TrainingPlan run, Dataset data, List<long[]> earlier);
 
   /** The {@link #sum} of a privacy unit. Override it to do only once what all units share. */
-  protected Function<Dataset, long[]> sumOfUnit(RunDefinition run, List<long[]> earlier) {
+  protected Function<Dataset, long[]> sumOfUnit(TrainingPlan run, List<long[]> earlier) {
     return unit -> sum(run, unit, earlier);
   }
 
   /** The indexes of the samples of each privacy unit. */
-  protected int[][] units(RunDefinition run, Dataset data) {
+  protected int[][] units(TrainingPlan run, Dataset data) {
     return data.records();
   }
 
   /** The result for people, from the totals of all rounds. */
-  public abstract String describe(RunDefinition run, List<long[]> totals);
+  public abstract String describe(TrainingPlan run, List<long[]> totals);
 
   /**
    * With differential privacy, the {@link #sum} of each privacy unit is clipped to this norm, at
@@ -124,12 +125,12 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   @Override
-  public final float[] initialState(RunDefinition run) {
+  public final float[] initialState(TrainingPlan run) {
     return new float[run.layout().size()];
   }
 
   @Override
-  public void check(RunDefinition run, Problems problems) {
+  public void check(TrainingPlan run, Problems problems) {
     TrainingRun definition = run.definition();
     int rounds = lengths(definition).size();
     problems.expect(
@@ -161,30 +162,29 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   @Override
-  public final UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
-    return new UpdateShape(run.shards(), length(run, round), 0);
+  public final List<Integer> lastLengths(TrainingPlan run) { return lengths(run.definition());
   }
 
-  private static int length(RunDefinition run, int round) {
+  private static int length(TrainingPlan run, int round) {
     return run.layout().tensors().get(round).size() / PARTS;
   }
 
   /** A large partner has large sums, so none is an outlier. */
   @Override
-  public final UpdateLimits limits(RunDefinition run, int round) {
+  public final UpdateLimits limits(TrainingPlan run) {
     double sensitivity = sensitivity(run.definition());
     return new UpdateLimits(
         1,
         Double.POSITIVE_INFINITY,
-        sensitivity <= LARGEST_SENSITIVITY ? sensitivity : Double.POSITIVE_INFINITY);
+        sensitivity <= LARGEST_SENSITIVITY ? sensitivity : Double.POSITIVE_INFINITY, false);
   }
 
   @Override
-  public final ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+  public final ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device) {
     return (model, _) -> Optional.of(device.compute(() -> update(run, data.train(), model)));
   }
 
-  private ClientUpdate update(RunDefinition run, Dataset data, RunModel model) {
+  private ClientUpdate update(TrainingPlan run, Dataset data, RunModel model) {
     long start = System.nanoTime();
     List<long[]> earlier = totals(run, model);
     long[] sum =
@@ -198,7 +198,7 @@ public abstract class SumAlgorithm implements Algorithm {
     return ClientUpdate.of(model, new Values.Sum(sum), ClientUpdate.secondsSince(start));
   }
 
-  private long[] clippedSum(RunDefinition run, Dataset data, List<long[]> earlier) {
+  private long[] clippedSum(TrainingPlan run, Dataset data, List<long[]> earlier) {
     double most = MARGIN * sensitivity(run.definition());
     long[] sum = new long[length(run, earlier.size())];
     Function<Dataset, long[]> ofUnit = sumOfUnit(run, earlier);
@@ -226,7 +226,7 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   @Override
-  public final ServerStep server(RunDefinition run) {
+  public final ServerStep server(TrainingPlan run) {
     return (round, total, _, before) -> {
       float[] after = before.clone();
       int next = run.layout().tensors().get(round).offset();
@@ -244,7 +244,7 @@ public abstract class SumAlgorithm implements Algorithm {
    *
    * @throws RefusedException if one is out of range, because somebody has sent garbage
    */
-  public static List<long[]> totals(RunDefinition run, RunModel state) {
+  public static List<long[]> totals(TrainingPlan run, RunModel state) {
     List<long[]> totals = new ArrayList<>();
     int next = 0;
     for (int round = 0; round < state.nextRound(); round++) {
@@ -267,7 +267,7 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   @Override
-  public final Optional<String> outcome(RunDefinition run, RunModel last) {
+  public final Optional<String> outcome(TrainingPlan run, RunModel last) {
     if (last.round() < run.lastRound()) {
       throw UserError.failed(
           "Run %s has no result: it ended after %d of %d rounds.",

@@ -1,12 +1,13 @@
 package io.coppice.run.model;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.Shards;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RunRecords;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Shards;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
@@ -36,7 +37,7 @@ public final class Checkpoints {
    *     later rounds begin
    */
   public static List<CheckpointShard> cut(
-      RunDefinition run,
+      TrainingPlan run,
       int round,
       int maskVersion,
       float[] values,
@@ -68,12 +69,12 @@ public final class Checkpoints {
    * The newest complete checkpoint in the log now; empty if there is none. Logs a warning for
    * invalid records.
    */
-  public static Optional<Checkpoint> newest(EventLog log, RunDefinition run) {
+  public static Optional<Checkpoint> newest(EventLog log, TrainingPlan run) {
     return newest(log, run, Topic.CHECKPOINTS);
   }
 
   /** The newest complete checkpoint in one of the topics that have any. */
-  static Optional<Checkpoint> newest(EventLog log, RunDefinition run, Topic topic) {
+  static Optional<Checkpoint> newest(EventLog log, TrainingPlan run, Topic topic) {
     Collector found = new Collector();
     try (LogReader reader = log.reader(run.id())) {
       RunRecords records =

@@ -1,15 +1,16 @@
 package io.coppice.run.model;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.pruning.Growth;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Setting;
 import io.coppice.run.policy.UnitPruning;
@@ -50,7 +51,7 @@ public final class ContinuedModel {
    * @throws IllegalArgumentException if the network cannot have so many classes
    */
   public static ModelDefinition toLog(
-      RunDefinition earlier,
+      TrainingPlan earlier,
       EarlierRound from,
       int classes,
       Function<ParameterLayout, float[]> parameters) {
@@ -64,9 +65,9 @@ public final class ContinuedModel {
   }
 
   /** Empty if Coppice has no layers for it. */
-  public static Optional<Architecture> network(RunDefinition earlier, int classes) {
+  public static Optional<Architecture> network(TrainingPlan earlier, int classes) {
     if (classes <= earlier.definition().getArchitecture().getClasses()) {
-      return Optional.of(earlier).filter(RunDefinition::hasLayers).map(RunDefinition::architecture);
+      return Optional.of(earlier).filter(TrainingPlan::hasLayers).map(TrainingPlan::architecture);
     }
     checkArgument(earlier.hasLayers(), "Coppice cannot add classes to a network without layers");
     Architecture old = earlier.architecture();
@@ -75,7 +76,7 @@ public final class ContinuedModel {
     }
     TrainingRun wider = TrainingRun.newBuilder(earlier.definition()).build();
     wider.getArchitecture().setClasses(classes);
-    return Optional.of(RunDefinition.architecture(wider));
+    return Optional.of(TrainingPlan.architecture(wider));
   }
 
   /**
@@ -84,7 +85,7 @@ public final class ContinuedModel {
    * @param trained the model of the earlier run
    * @throws IllegalArgumentException if the run has changed what the model was trained for
    */
-  public static float[] parameters(RunDefinition earlier, RunModel trained, TrainingRun run) {
+  public static float[] parameters(TrainingPlan earlier, RunModel trained, TrainingRun run) {
     TrainingRun before = explicit(earlier.definition());
     TrainingRun after = explicit(run);
     for (Setting<?> setting : Settings.ALL) {
@@ -102,7 +103,7 @@ public final class ContinuedModel {
       return parameters;
     }
     parameters = Growth.withClasses(parameters, earlier.layout(), network.get().layout());
-    if (RunDefinition.validatesEachRound(run)) {
+    if (TrainingPlan.validatesEachRound(run)) {
       checkArgument(
           earlier.validatesEachRound(),
           "its model may have trained on the rows that %s validates with",
@@ -114,7 +115,7 @@ public final class ContinuedModel {
   }
 
   /** Throws an IllegalArgumentException unless every output keeps its class. */
-  public static void checkClasses(RunDefinition earlier, List<String> classes) {
+  public static void checkClasses(TrainingPlan earlier, List<String> classes) {
     List<String> known = earlier.dataSpec().classes();
     checkArgument(
         Collections.indexOfSubList(classes, known) == 0,

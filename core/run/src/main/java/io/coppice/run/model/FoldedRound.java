@@ -1,8 +1,9 @@
 package io.coppice.run.model;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
 import io.coppice.pruning.CostModel;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;
@@ -47,7 +48,7 @@ public record FoldedRound(
   }
 
   /** This round as the input of a mask decision. */
-  public RoundOutcome outcome(RunDefinition run, CostModel cost) {
+  public RoundOutcome outcome(TrainingPlan run, CostModel cost) {
     return new RoundOutcome(run, cost, round(), mask, before, delta, after, upload);
   }
 }

@@ -1,10 +1,11 @@
 package io.coppice.run.model;
 
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.EvidenceSource;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
 import java.util.Collections;
@@ -24,7 +25,7 @@ public final class InitialModel {
    *
    * @throws IllegalStateException if the log lacks them
    */
-  public static float[] of(EventLog log, RunDefinition run) {
+  public static float[] of(EventLog log, TrainingPlan run) {
     return run.definition().getModel() == null
         ? run.initialParameters()
         : checked(run, Checkpoints.newest(log, run, Topic.MODELS));
@@ -35,7 +36,7 @@ public final class InitialModel {
    *
    * @throws IllegalStateException if the evidence lacks them
    */
-  public static float[] of(EvidenceSource source, RunDefinition run) {
+  public static float[] of(EvidenceSource source, TrainingPlan run) {
     if (run.definition().getModel() == null) {
       return run.initialParameters();
     }
@@ -44,7 +45,7 @@ public final class InitialModel {
     return checked(run, found.latest());
   }
 
-  private static float[] checked(RunDefinition run, Optional<Checkpoints.Checkpoint> found) {
+  private static float[] checked(TrainingPlan run, Optional<Checkpoints.Checkpoint> found) {
     float[] parameters =
         found
             .map(Checkpoints.Checkpoint::values)
@@ -57,7 +58,7 @@ public final class InitialModel {
     return parameters;
   }
 
-  private static void check(RunDefinition run, float[] parameters) {
+  private static void check(TrainingPlan run, float[] parameters) {
     Optional<ParameterTensor> changed = ImportedNetwork.changed(run, parameters);
     if (changed.isPresent()) {
       throw new IllegalStateException(
@@ -72,7 +73,7 @@ public final class InitialModel {
    * @param partitions of the topics by shard
    * @throws IllegalStateException if they differ from the definition
    */
-  public static List<CheckpointShard> toLog(RunDefinition run, float[] parameters, int partitions) {
+  public static List<CheckpointShard> toLog(TrainingPlan run, float[] parameters, int partitions) {
     check(run, parameters);
     return Checkpoints.cut(
         run, run.firstRound(), 0, parameters, Collections.nCopies(partitions, 0L));

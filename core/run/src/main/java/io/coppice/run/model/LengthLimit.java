@@ -1,7 +1,8 @@
 package io.coppice.run.model;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Values;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
@@ -31,7 +32,7 @@ final class LengthLimit {
   /** Times the first length. Three jumps just below the limit exceed it. */
   private static final double SUSPICIOUS_GROWTH = 30;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
 
   /** Euclidean norm; 0 while it is unknown. */
   private float usual;
@@ -43,7 +44,7 @@ final class LengthLimit {
 
   private Optional<Diagnostic> warning = Optional.empty();
 
-  LengthLimit(RunDefinition run) {
+  LengthLimit(TrainingPlan run) {
     this.run = run;
   }
 

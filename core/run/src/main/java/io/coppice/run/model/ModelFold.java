@@ -1,19 +1,20 @@
 package io.coppice.run.model;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;
-import io.coppice.run.UpdateShape;
+import io.coppice.protocol.UpdateShape;
 import io.coppice.run.Values;
-import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.IgnoredRecord.Reason;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.RecordChecks;
-import io.coppice.run.log.UnfitRecordException;
+import io.coppice.protocol.ledger.ModelRules;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.IgnoredRecord.Reason;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.RecordChecks;
+import io.coppice.protocol.log.UnfitRecordException;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
@@ -47,7 +48,7 @@ public final class ModelFold {
 
   private static final String FOLDED = "The round already has its aggregate.";
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final FoldDetail detail;
   private final Consumer<FoldedRound> listener;
   private final IgnoredRecord.Listener ignored;
@@ -81,7 +82,7 @@ public final class ModelFold {
    * For callers that have verified all records. An aggregate that does not fit its round causes an
    * IllegalArgumentException.
    */
-  public ModelFold(RunDefinition run, FoldDetail detail, Consumer<FoldedRound> listener) {
+  public ModelFold(TrainingPlan run, FoldDetail detail, Consumer<FoldedRound> listener) {
     this(
         run,
         detail,
@@ -97,7 +98,7 @@ public final class ModelFold {
    * @param ignored gets aggregates that do not fit their round
    */
   ModelFold(
-      RunDefinition run,
+      TrainingPlan run,
       FoldDetail detail,
       int lastRound,
       Consumer<FoldedRound> listener,

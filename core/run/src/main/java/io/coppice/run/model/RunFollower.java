@@ -1,16 +1,17 @@
 package io.coppice.run.model;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RunRecords;
-import io.coppice.run.privacy.StartModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RunRecords;
+import io.coppice.protocol.privacy.StartModel;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.LogKeys;
@@ -66,7 +67,7 @@ public final class RunFollower implements AutoCloseable {
   }
 
   private final EventLog log;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final IgnoredLog ignored;
   private final RunRecords records;
   private final LogReader reader;
@@ -90,7 +91,7 @@ public final class RunFollower implements AutoCloseable {
    * Follows from the newest checkpoint. A run that only sums is followed from its start, because
    * its checkpoint is larger than all its aggregates.
    */
-  public RunFollower(EventLog log, RunDefinition run, FoldDetail detail, Listener listener) {
+  public RunFollower(EventLog log, TrainingPlan run, FoldDetail detail, Listener listener) {
     this(
         log,
         run,
@@ -100,7 +101,7 @@ public final class RunFollower implements AutoCloseable {
   }
 
   public RunFollower(
-      EventLog log, RunDefinition run, FoldDetail detail, Start start, Listener listener) {
+      EventLog log, TrainingPlan run, FoldDetail detail, Start start, Listener listener) {
     this(log, run, detail, start, Integer.MAX_VALUE, listener);
   }
 
@@ -109,7 +110,7 @@ public final class RunFollower implements AutoCloseable {
    */
   RunFollower(
       EventLog log,
-      RunDefinition run,
+      TrainingPlan run,
       FoldDetail detail,
       Start start,
       int lastRound,

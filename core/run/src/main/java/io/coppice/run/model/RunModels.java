@@ -1,8 +1,9 @@
 package io.coppice.run.model;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.RunFollower.Start;
 import java.time.Duration;
 import java.util.Optional;
@@ -20,7 +21,7 @@ public final class RunModels {
    *
    * @return empty if the run has no model yet
    */
-  public static Optional<RunModel> newest(EventLog log, RunDefinition run) {
+  public static Optional<RunModel> newest(EventLog log, TrainingPlan run) {
     return folded(log, run, Start.NEWEST_CHECKPOINT, Integer.MAX_VALUE);
   }
 
@@ -32,7 +33,7 @@ public final class RunModels {
    * @return the model after that round, or after the last complete round before it; empty if the
    *     run has no model yet
    */
-  public static Optional<RunModel> after(int round, EventLog log, RunDefinition run) {
+  public static Optional<RunModel> after(int round, EventLog log, TrainingPlan run) {
     Optional<RunModel> found = folded(log, run, Start.NEWEST_CHECKPOINT, round);
     if (found.isEmpty() || found.get().round() <= round) {
       return found;
@@ -42,7 +43,7 @@ public final class RunModels {
   }
 
   /** A round's {@link FoldedRound#sum}; empty if it has none, or the log lacks it. */
-  public static Optional<long[]> sum(int round, EventLog log, RunDefinition run) {
+  public static Optional<long[]> sum(int round, EventLog log, TrainingPlan run) {
     log.checkNotArchived(run);
     AtomicReference<long[]> sum = new AtomicReference<>();
     folded(
@@ -60,12 +61,12 @@ public final class RunModels {
   }
 
   private static Optional<RunModel> folded(
-      EventLog log, RunDefinition run, Start start, int lastRound) {
+      EventLog log, TrainingPlan run, Start start, int lastRound) {
     return folded(log, run, start, lastRound, new RunFollower.Listener() {});
   }
 
   private static Optional<RunModel> folded(
-      EventLog log, RunDefinition run, Start start, int lastRound, RunFollower.Listener listener) {
+      EventLog log, TrainingPlan run, Start start, int lastRound, RunFollower.Listener listener) {
     try (RunFollower follower =
         new RunFollower(log, run, FoldDetail.MODEL, start, lastRound, listener)) {
       do {

@@ -1,10 +1,11 @@
 package io.coppice.run.model;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredRecord;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.run.model.RunFollower.Listener;
 import io.coppice.schemas.MaskPublished;
 import java.nio.ByteBuffer;
@@ -30,7 +31,7 @@ public final class SharedFollower implements AutoCloseable {
     private final Map<String, Reading> newest = new HashMap<>();
 
     /** Follows from the newest checkpoint. */
-    public synchronized SharedFollower follow(EventLog log, RunDefinition run, Listener listener) {
+    public synchronized SharedFollower follow(EventLog log, TrainingPlan run, Listener listener) {
       Reading reading = newest.get(run.id());
       News first = reading == null ? null : reading.first;
       if (first == null) {
@@ -83,7 +84,7 @@ public final class SharedFollower implements AutoCloseable {
 
     private volatile long lag;
 
-    Reading(EventLog log, RunDefinition run) {
+    Reading(EventLog log, TrainingPlan run) {
       follower = new RunFollower(log, run, FoldDetail.MODEL, this);
     }
 

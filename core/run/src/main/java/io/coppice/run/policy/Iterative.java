@@ -1,11 +1,12 @@
 package io.coppice.run.policy;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.pruning.DecisionRounds;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.pruning.IterativePruning;
 import io.coppice.pruning.MagnitudePruning;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
@@ -47,7 +48,7 @@ public final class Iterative implements MaskPolicy {
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
     return this::decide;
   }
 

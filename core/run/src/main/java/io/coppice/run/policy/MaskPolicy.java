@@ -1,10 +1,11 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
@@ -81,12 +82,12 @@ public interface MaskPolicy {
    *
    * @param parameters the initial model in layout order
    */
-  default Mask initialMask(RunDefinition run, float[] parameters) {
+  default Mask initialMask(TrainingPlan run, float[] parameters) {
     return ImportedNetwork.mask(run, parameters);
   }
 
   /** Starts the decisions of a run. */
-  Decider begin(RunDefinition run);
+  Decider begin(TrainingPlan run);
 
   /** All policies, by name. */
   static List<MaskPolicy> all() {

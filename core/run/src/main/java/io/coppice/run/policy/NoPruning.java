@@ -1,6 +1,7 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
@@ -24,7 +25,7 @@ public final class NoPruning implements MaskPolicy {
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
 
     return _ -> {
       throw new IllegalStateException("Policy none never decides a mask.");

@@ -1,11 +1,12 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.pruning.DecisionRounds;
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.pruning.MaskDecision;
 import io.coppice.pruning.ReconfigurationSchedule;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
@@ -55,7 +56,7 @@ public final class PruneFl implements MaskPolicy {
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
     DecisionRounds rounds =
-        ReconfigurationSchedule.adaptive(
+        DecisionRounds.adaptive(
             run.getEvaluation().getEvery(),
             run.getPruning().getReconfigureEvery(),
             run.getRounds() - 1);
@@ -78,7 +79,7 @@ public final class PruneFl implements MaskPolicy {
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
     return PruneFl::decide;
   }
 

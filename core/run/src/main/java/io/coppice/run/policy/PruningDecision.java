@@ -1,6 +1,6 @@
 package io.coppice.run.policy;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.PolicyFigure;
 import java.util.Arrays;

@@ -1,8 +1,9 @@
 package io.coppice.run.policy;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
 import io.coppice.pruning.CostModel;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 
 /**
  * A closed round, as the input of a mask decision. Vectors have one value per parameter, in layout
@@ -16,7 +17,7 @@ import io.coppice.run.RunDefinition;
  */
 @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
 public record RoundOutcome(
-    RunDefinition run,
+    TrainingPlan run,
     CostModel cost,
     int round,
     Mask mask,

@@ -1,7 +1,8 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.pruning.Snip;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
@@ -36,7 +37,7 @@ public final class SnipPolicy implements MaskPolicy {
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
     return this::decide;
   }
 

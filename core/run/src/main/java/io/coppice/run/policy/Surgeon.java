@@ -1,11 +1,12 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
@@ -42,13 +43,13 @@ public final class Surgeon implements MaskPolicy {
 
   /** Single zeros, as from an 8-bit file, are not pruned: a repair needs all weights. */
   @Override
-  public Mask initialMask(RunDefinition run, float[] parameters) {
+  public Mask initialMask(TrainingPlan run, float[] parameters) {
     UnitMasks masks = new UnitMasks(Units.of(run.architecture().stack()), run.layout());
     return masks.mask(masks.active(Mask.ofNonZero(run.layout(), parameters)));
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
     return round -> PruningDecision.of(initialMask(run, round.parameters()), "pruned");
   }
 }

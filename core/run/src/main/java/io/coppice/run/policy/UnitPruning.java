@@ -1,19 +1,20 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.NetworkSize;
-import io.coppice.pruning.DecisionRounds;
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.pruning.UnitDecision;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ModelDefinition;
@@ -77,7 +78,7 @@ public final class UnitPruning implements MaskPolicy {
 
   /** Units are cut whole, so all weights of the remaining ones start active. */
   @Override
-  public Mask initialMask(RunDefinition run, float[] parameters) {
+  public Mask initialMask(TrainingPlan run, float[] parameters) {
     UnitMasks masks = new UnitMasks(Units.of(run.architecture().stack()), run.layout());
     return masks.mask(masks.active(ImportedNetwork.mask(run, parameters)));
   }
@@ -102,7 +103,7 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
     return new Cut(run);
   }
 
@@ -152,7 +153,7 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   private static final class Cut implements Decider {
-    private final RunDefinition run;
+    private final TrainingPlan run;
     private final Units units;
     private final UnitMasks masks;
     private final double[] costs;
@@ -160,7 +161,7 @@ public final class UnitPruning implements MaskPolicy {
     private final double fullCost;
     private int decisions;
 
-    Cut(RunDefinition run) {
+    Cut(TrainingPlan run) {
       LayerStack stack = run.architecture().stack();
       this.run = run;
       this.units = Units.of(stack);

@@ -1,12 +1,13 @@
 package io.coppice.run.settings;
 
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.pruning.CostModel;
 import io.coppice.pruning.CostModels;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.SettingType;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.TrainingRun;
@@ -51,7 +52,7 @@ final class Costs {
     int localSteps = run.getTraining().getLocalSteps();
     CostModel model;
     if (ImportedNetwork.hasLayers(run)) {
-      Architecture network = RunDefinition.architecture(run);
+      Architecture network = TrainingPlan.architecture(run);
       model = CostModels.named(name, network.layout(), network.outputPositions(), localSteps);
     } else {
       ParameterLayout layout = Algorithm.of(run).layout(run);

@@ -1,18 +1,24 @@
 package io.coppice.run.settings;
 
+import io.coppice.schemas.Privacy;
+import java.util.Objects;
+import org.apache.avro.Schema;
+import io.coppice.schemas.UpdateRules;
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
 import static io.coppice.schemas.DecisionUpload.NOTHING;
 
 import io.coppice.data.DataSpec;
 import io.coppice.engine.Network;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.Problem;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
-import io.coppice.run.ledger.ShardValues;
+import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.EarlierRound;
@@ -34,13 +40,11 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Checks whether a definition is valid. Writers and readers use the same rules, so all of them
- * agree. Pruning policies check their own settings.
+ * Checks whether this version can train by a definition. That takes the protocol's {@link DefinitionRules}, and those of network, data and algorithm. Pruning policies check their own settings.
  */
 public final class DefinitionValidator {
 
-  public static final int MIN_KEEPERS = 2;
-  public static final int MAX_KEEPERS = 10;
+  
 
   private final TrainingRun run;
   private final List<Problem> problems = new ArrayList<>();
@@ -52,21 +56,19 @@ public final class DefinitionValidator {
     this.run = run;
   }
 
-  /** All problems of a definition; empty if it is valid. */
+  /** All problems of a definition's settings; empty if they are valid. */
   public static List<Problem> problems(TrainingRun run) {
     DefinitionValidator rules = new DefinitionValidator(run);
     Settings.STORED.forEach(rules::range);
     if (rules.problems.isEmpty()) {
-      rules.agents();
-      rules.trustedKeys();
+      DefinitionRules.checkSettings(run, rules::expectByKey);
       rules.serverOptimiser();
       rules.initialPruning();
       rules.uploads();
       rules.target();
-      rules.encodings();
-      new PrivacyRules(run, rules::expect).check();
+      rules.measuring();
       rules.patience();
-      rules.link();
+      
     }
     if (rules.problems.isEmpty()) {
       rules.network();
@@ -77,13 +79,31 @@ public final class DefinitionValidator {
     if (rules.problems.isEmpty()) {
       rules.algorithm();
     }
-    return rules.problems;
-  }
+    if (rules.problems.isEmpty()) { DefinitionRules.checkUpdates(TrainingPlan.of(run, 0), rules::expectByKey); }
+return rules.problems; }
 
-  /** The first problem, in one sentence. */
-  public static Optional<String> fault(TrainingRun run) {
-    return problems(run).stream().map(Problem::sentence).findFirst();
-  }
+/** The first problem of a definition from the log, or else a length or limit that it misstates. */
+public static Optional<String> fault(TrainingRun run) {
+return problems(run).stream().map(Problem::sentence).findFirst().or(() -> misstatement(run));
+}
+
+/** The aggregator trusts these figures, and a false sensitivity would promise too much privacy. */
+private static Optional<String> misstatement(TrainingRun run) {
+UpdateRules stated = run.getUpdates();
+if (stated == null) { return DefinitionRules.fault(run); }
+UpdateRules computed = TrainingPlan.of(run, 0).updateRules();
+return computed.getSchema().getFields().stream().map(Schema.Field::name).filter(field -> !Objects.equals(stated.get(field), computed.get(field))).findFirst()
+.map(field -> field.equals("tensors") ? "updates.tensors differ from those of algorithm and network." : "updates.%s is %.60s, but algorithm and network give %.60s.".formatted(field, stated.get(field), computed.get(field)));
+}
+
+private void measuring() {
+Privacy privacy = run.getPrivacy();
+expect(privacy == null || "dpsgd-table".equals(run.getAlgorithm()) || (privacy.getValidationRounds() == 0 && privacy.getCalibrationRounds() == 0), Settings.VALIDATION_ROUNDS, "privacy.validation-rounds and privacy.calibration-rounds need a table and privacy.epsilon; leave them out.");
+}
+
+private void expectByKey(boolean holds, String key, String sentence, Object... arguments) {
+if (!holds) { expect(false, Settings.find(key).orElseThrow(), sentence, arguments); }
+}
 
   /**
    * What could show single people, in a valid definition. The operator defines runs, so every agent
@@ -108,20 +128,9 @@ public final class DefinitionValidator {
   }
 
   private void algorithm() {
-    RunDefinition defined = RunDefinition.of(run, 0);
+    TrainingPlan defined = TrainingPlan.of(run, 0);
     Algorithm algorithm = defined.algorithm();
-    expect(
-        !run.getTraining().getClip()
-            || (!defined.isPrivate()
-                && !defined.hasExactSums()
-                && run.getTraining().getWeights() == UpdateWeights.EQUAL),
-        Settings.CLIP,
-        "training.clip needs an open run that averages updates with equal weights; leave it out.");
-    expect(
-        !defined.hasDifferentialPrivacy() || Double.isFinite(defined.limits(0).sensitivity()),
-        Settings.EPSILON,
-        "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
-        algorithm.name());
+    
     expect(
         Settings.isTabular(run) || run.getArchitecture().getWidth() == null,
         Settings.WIDTH,
@@ -132,55 +141,7 @@ public final class DefinitionValidator {
         "In a private run, algorithm %s needs privacy.epsilon, such as 2.",
         algorithm.name());
     algorithm.check(defined, this::expect);
-    int bits = run.getEncoding().getBits();
-    againstBits(run, defined.layout())
-        .ifPresent(
-            reason ->
-                expect(
-                    bits == 0,
-                    Settings.BITS,
-                    "encoding.bits is %d; it must be 0 %s.",
-                    bits,
-                    reason));
-  }
-
-  /** Why a run cannot be quantised, as the end of a sentence. */
-  static Optional<String> againstBits(TrainingRun run, ParameterLayout layout) {
-    Encodings encoding = run.getEncoding();
-    if (RunDefinition.hasDifferentialPrivacy(run) || RunDefinition.hasExactSums(run)) {
-      return Optional.of("with privacy.epsilon or exact sums");
-    }
-    if (layout.tensors().stream().anyMatch(tensor -> !tensor.role().learned())) {
-      return Optional.of("with batch norm, because rounding could make a variance negative");
-    }
-    boolean isUsual =
-        encoding.getDelta() != TensorEncoding.FLOAT32
-            && encoding.getAggregate()
-                == (run.getPrivacy() == null ? TensorEncoding.BFLOAT16 : TensorEncoding.FLOAT32);
-    return isUsual
-        ? Optional.empty()
-        : Optional.of("if you choose encoding.delta or encoding.aggregate");
-  }
-
-  private void encodings() {
-    TensorEncoding delta = run.getEncoding().getDelta();
-    TensorEncoding importance = run.getEncoding().getImportance();
-    if (RunDefinition.hasExactSums(run)) {
-      expect(
-          delta == TensorEncoding.INT64,
-          Settings.DELTA_ENCODING,
-          "An aggregate in int64 needs updates in int64; leave the encodings out.");
-    } else if (run.getPrivacy() == null) {
-      expect(
-          !ShardValues.isBlinded(delta) && !ShardValues.isBlinded(importance),
-          Settings.DELTA_ENCODING,
-          "int32 and int64 are for private runs; leave the encodings out.");
-    } else {
-      expect(
-          delta == TensorEncoding.INT32 && importance == TensorEncoding.INT64,
-          Settings.DELTA_ENCODING,
-          "A private run needs whole numbers; leave encoding.delta and encoding.importance out.");
-    }
+    
   }
 
   private void range(Setting<?> setting) {
@@ -198,33 +159,6 @@ public final class DefinitionValidator {
     if (!holds) {
       problems.add(new Problem(setting, String.format(Locale.ROOT, sentence, arguments)));
     }
-  }
-
-  private void agents() {
-    Participation agents = run.getParticipation();
-    int asked = Settings.asked(agents);
-    expect(
-        asked >= 1 && asked <= agents.getExpectedAgents(),
-        Settings.PARTICIPANTS,
-        "agents.participants is %d; it must be from 1 to agents.expected, %d.",
-        asked,
-        agents.getExpectedAgents());
-    expect(
-        agents.getQuorum() <= asked,
-        Settings.AGENT_QUORUM,
-        "agents.quorum is %d; it must be at most %s, %d.",
-        agents.getQuorum(),
-        agents.getParticipants() == null ? Settings.AGENTS : Settings.PARTICIPANTS,
-        asked);
-  }
-
-  private void link() {
-    EarlierRound from = run.getModel() == null ? null : run.getModel().getFrom();
-    expect(
-        from == null || LogKeys.isName(from.getRun()),
-        Settings.FILE,
-        "model.from.run must be a run id: %s.",
-        LogKeys.NAME_WORDS);
   }
 
   private void patience() {
@@ -245,33 +179,6 @@ public final class DefinitionValidator {
             + " training.server-optimiser to plain.",
         rate,
         LARGEST_ADAM_RATE);
-  }
-
-  private void trustedKeys() {
-    List<TrustedKey> keys = run.getTrustedKeys();
-    if (keys == null) {
-      return;
-    }
-    Setting<?> key = Settings.TRUSTED_KEYS;
-    expect(
-        keys.size() >= run.getParticipation().getExpectedAgents(),
-        key,
-        "%s has keys for %d agents; it must have at least agents.expected, %d.",
-        key,
-        keys.size(),
-        run.getParticipation().getExpectedAgents());
-    String previous = "";
-    for (TrustedKey trusted : keys) {
-      expect(
-          LogKeys.isName(trusted.getAgentId())
-              && trusted.getAgentId().compareTo(previous) > 0
-              && Signatures.isKey(trusted.getPublicKey()),
-          key,
-          "%s: agents must be in ascending order, each with an Ed25519 key in DER; %s is not.",
-          key,
-          trusted.getAgentId());
-      previous = trusted.getAgentId();
-    }
   }
 
   private void initialPruning() {
@@ -332,7 +239,7 @@ public final class DefinitionValidator {
       return;
     }
     try {
-      RunDefinition.of(run, 0);
+      TrainingPlan.of(run, 0);
       expect(
           run.getInitialPruning() == null || ImportedNetwork.density(run) == 1,
           Settings.INITIAL_PRUNING,
@@ -427,4 +334,5 @@ public final class DefinitionValidator {
                     SettingType.word(format.colours()),
                     input));
   }
+
 }

@@ -1,12 +1,13 @@
 package io.coppice.run.settings;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.List;
@@ -58,7 +59,7 @@ public final class DisclosureLimits {
     boolean[] isScaled = new boolean[sample.length]; // words are inputs of 0 and 1
     int step = 1 + fitted.size() / SCALING_SAMPLES;
     int count = Math.ceilDiv(fitted.size(), step);
-    LayerStack network = RunDefinition.architecture(run).stack();
+    LayerStack network = TrainingPlan.architecture(run).stack();
     for (int s = 0; s < fitted.size(); s += step) {
       fitted.copySample(s, sample, 0);
       for (int i = 0; i < sample.length; i++) {

@@ -4,7 +4,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.engine.nn.Loss.BCE_WITH_LOGITS;
 import static io.coppice.engine.nn.Loss.SOFTMAX_CROSS_ENTROPY;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.onnx.OnnxNetwork;

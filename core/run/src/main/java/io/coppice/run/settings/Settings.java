@@ -1,5 +1,8 @@
 package io.coppice.run.settings;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import static io.coppice.protocol.definition.DefinitionRules.MIN_PARTNERS;
+import io.coppice.run.TrainingPlan;
 import static io.coppice.run.SettingType.atLeast;
 import static io.coppice.run.SettingType.choice;
 import static io.coppice.run.SettingType.duration;
@@ -11,7 +14,7 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.Algorithm;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.schemas.EvaluationMode;
@@ -60,12 +63,6 @@ public final class Settings {
 
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
-
-  /**
-   * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
-   * with a lower quorum, so agents and keepers need no limit of their own.
-   */
-  public static final int MIN_PARTNERS = 3;
 
   public static final int DEFAULT_AGENTS = 10;
 
@@ -769,7 +766,7 @@ public final class Settings {
 
   /** Whether a run's network is known, and allows {@link #BITS} other than 0. */
   public static boolean canQuantise(TrainingRun run) {
-    return has(run, network -> DefinitionValidator.againstBits(run, network.layout()).isEmpty());
+    return has(run, network -> DefinitionRules.againstBits(run, network.layout()).isEmpty());
   }
 
   /** The last steps are small, so that agents with different data agree. */
@@ -934,9 +931,10 @@ public final class Settings {
   /** Whether the network is known, and passes a test. */
   private static boolean has(TrainingRun run, Predicate<Architecture> test) {
     try {
-      return ImportedNetwork.hasLayers(run) && test.test(RunDefinition.architecture(run));
+      return ImportedNetwork.hasLayers(run) && test.test(TrainingPlan.architecture(run));
     } catch (IllegalArgumentException e) {
       return false; // other rules say what is wrong with the network
     }
   }
+
 }

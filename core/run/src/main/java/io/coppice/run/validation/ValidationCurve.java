@@ -1,7 +1,8 @@
 package io.coppice.run.validation;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;
 import java.util.Comparator;
@@ -23,7 +24,7 @@ public final class ValidationCurve {
    */
   private static final double MIN_GAIN = 0.01;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
 
   private final Set<Validity> validities = EnumSet.noneOf(Validity.class);
 
@@ -33,7 +34,7 @@ public final class ValidationCurve {
   private int newestRound = Integer.MIN_VALUE;
   private boolean isProven;
 
-  public ValidationCurve(RunDefinition run) {
+  public ValidationCurve(TrainingPlan run) {
     this.run = run;
   }
 

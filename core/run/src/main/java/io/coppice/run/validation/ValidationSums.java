@@ -1,7 +1,8 @@
 package io.coppice.run.validation;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;
 import java.util.Arrays;
@@ -81,7 +82,7 @@ public record ValidationSums(int agents, double error, double guessError) {
    *
    * @param upload the sum of that round's uploads, which ends with the validation sums
    */
-  public static RoundValidated score(RunDefinition run, int round, float[] upload) {
+  public static RoundValidated score(TrainingPlan run, int round, float[] upload) {
     float[] sum = Arrays.copyOfRange(upload, upload.length - LENGTH, upload.length);
     Optional<ValidationSums> sums = of(sum);
     if (sums.isEmpty()

@@ -1,15 +1,16 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Figures.count;
 
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Agent;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Agent;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.keys.PublicKeys;
@@ -35,7 +36,7 @@ public final class AgentStatus {
   }
 
   /** Reads the whole ledger, and returns sentences about an agent. */
-  public static List<String> read(EventLog log, RunDefinition run, String agentId) {
+  public static List<String> read(EventLog log, TrainingPlan run, String agentId) {
     AgentStatus status = new AgentStatus(agentId);
     RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());
     log.read(
@@ -57,7 +58,7 @@ public final class AgentStatus {
   /**
    * @param agent null if it has not joined
    */
-  private List<String> sentences(RunDefinition run, Agent agent) {
+  private List<String> sentences(TrainingPlan run, Agent agent) {
     List<String> lines = new ArrayList<>();
     if (agent == null) {
       lines.add(

@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
@@ -9,7 +10,7 @@ import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.DeviceBudget;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.PruningPolicy;
@@ -256,7 +257,7 @@ public record Assessment(Level level, String text) {
         .orElse(overall);
   }
 
-  private static boolean cropsPhotos(RunDefinition run) {
+  private static boolean cropsPhotos(TrainingPlan run) {
     return run.algorithm().solvesHead()
         && run.dataSpec().imageFit() == ImageFit.CROP
         && !run.dataSpec().classes().contains(Images.BACKGROUND);
@@ -294,7 +295,7 @@ public record Assessment(Level level, String text) {
         remedy(run.run()));
   }
 
-  private static String remedy(RunDefinition run) {
+  private static String remedy(TrainingPlan run) {
     // A budget alone would choose the tiny network, however large it is.
     String network = run.definition().getArchitecture().getNetwork();
     String model =

@@ -1,8 +1,9 @@
 package io.coppice.run.view;
 
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
@@ -27,7 +28,7 @@ public record MaskSize(
     int activeParameters,
     OptionalDouble cost) {
 
-  static MaskSize of(RunDefinition run, MaskPublished mask) {
+  static MaskSize of(TrainingPlan run, MaskPublished mask) {
     return new MaskSize(
         run.layout(),
         mask.getVersion(),

@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -11,8 +12,8 @@ import io.coppice.data.Target;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvaluationRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
@@ -53,7 +54,7 @@ public final class MetricsSummary {
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final RoundEvaluated evaluated;
 
   /** Null if the record has none. */
@@ -62,7 +63,7 @@ public final class MetricsSummary {
   /** Null until a name is needed. */
   private DataSpec data;
 
-  public MetricsSummary(RunDefinition run, RoundEvaluated evaluated) {
+  public MetricsSummary(TrainingPlan run, RoundEvaluated evaluated) {
     this.run = run;
     this.evaluated = evaluated;
     this.answers = EvaluationRecords.answers(evaluated).orElse(null);

@@ -1,6 +1,6 @@
 package io.coppice.run.view;
 
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.UpdateRejected;

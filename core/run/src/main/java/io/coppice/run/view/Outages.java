@@ -1,7 +1,9 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import java.util.ArrayList;
@@ -18,7 +20,7 @@ public final class Outages {
 
   private static final int MAX_NAMED = 10;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Map<Integer, String> changes = new HashMap<>();
   private final List<String> dropped = new ArrayList<>();
 
@@ -28,7 +30,7 @@ public final class Outages {
   private List<String> absent = List.of();
   private int sums;
 
-  public Outages(RunDefinition run) {
+  public Outages(TrainingPlan run) {
     this.run = run;
   }
 

@@ -1,8 +1,9 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -31,18 +32,18 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
    * @param all the runs of the log; asked only for a run with differential privacy that continues
    *     another one
    */
-  public static PrivacyGuarantee of(RunDefinition run, Supplier<List<RunDefinition>> all) {
+  public static PrivacyGuarantee of(TrainingPlan run, Supplier<List<TrainingPlan>> all) {
     if (!run.hasDifferentialPrivacy()) {
       return new PrivacyGuarantee(0, List.of());
     }
-    Map<String, RunDefinition> others = new HashMap<>();
+    Map<String, TrainingPlan> others = new HashMap<>();
     run.continuesFrom().ifPresent(_ -> all.get().forEach(one -> others.put(one.id(), one)));
     List<String> limits = new ArrayList<>();
     List<String> counted = new ArrayList<>();
     List<String> bare = new ArrayList<>();
     double muSquared = 0;
     boolean hasHistograms = false;
-    for (RunDefinition one = run; one != null; ) {
+    for (TrainingPlan one = run; one != null; ) {
       (one.hasDifferentialPrivacy() ? counted : bare).addFirst(one.id());
       muSquared +=
           one.hasDifferentialPrivacy() ? GaussianAccountant.muSquared(one.definition()) : 0;

@@ -1,18 +1,19 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ShardKind;
@@ -85,7 +86,7 @@ public record PruningSavings(List<Row> rows, String note) {
   }
 
   private static List<Row> traffic(RunView view) {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     Traffic pruned = new Traffic(0, 0);
     Traffic unpruned = pruned;
     List<RoundProgress> rounds = summed(view);
@@ -124,7 +125,7 @@ public record PruningSavings(List<Row> rows, String note) {
 
   /** A keeper sends as many values as an agent, and reads what the other partners have sent. */
   private static Traffic traffic(
-      RunDefinition run, RoundProgress round, MaskSize mask, long importance, long header) {
+      TrainingPlan run, RoundProgress round, MaskSize mask, long importance, long header) {
     int values = values(run, round.round(), mask);
     int keepers = run.keepers().size();
     long vector = bytes(run.encoding(ShardKind.DELTA), values) + importance;
@@ -133,7 +134,7 @@ public record PruningSavings(List<Row> rows, String note) {
     return new Traffic(up, round.contributors() * aggregate + keepers * (up - 2 * vector - header));
   }
 
-  private static int values(RunDefinition run, int round, MaskSize mask) {
+  private static int values(TrainingPlan run, int round, MaskSize mask) {
     MaskPublished size = new MaskPublished();
     size.setActiveParameters(mask.activeParameters());
     return run.shape(round, size).deltaValues();

@@ -1,6 +1,6 @@
 package io.coppice.run.view;
 
-import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.schemas.RoundClosed;
 import java.time.Duration;
 import java.time.Instant;

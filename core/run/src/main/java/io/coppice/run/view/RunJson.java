@@ -1,9 +1,10 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.RunStopped;
 import java.time.Instant;
@@ -123,7 +124,7 @@ public final class RunJson {
   }
 
   /** All settings that a definition has, as texts. */
-  public static ObjectNode settings(RunDefinition run) {
+  public static ObjectNode settings(TrainingPlan run) {
     ObjectNode settings = JSON.createObjectNode();
     Settings.ALL.forEach(
         setting ->

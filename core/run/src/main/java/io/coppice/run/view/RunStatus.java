@@ -1,7 +1,10 @@
 package io.coppice.run.view;
 
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
@@ -207,12 +210,12 @@ public record RunStatus(
         "It waits for %s; ask them to check the output of their 'coppice join'. "
             .formatted(Figures.list(late, MAX_NAMED));
     if (!run.run().mayLackKeepers()
-        && run.run().partners().size() - late.size() < Settings.MIN_PARTNERS) {
+        && run.run().partners().size() - late.size() < DefinitionRules.MIN_PARTNERS) {
       return waits
           + "The run needs three partners, because a sum of two would show each the other's update."
           + " 'coppice run finish' ends it.";
     }
-    RunDefinition own = run.run();
+    TrainingPlan own = run.run();
     boolean isSpare = !own.hasExactSums() || !run.isUnblinding();
     if (own.mayLackKeepers() && isSpare) {
       return waits + patience(own);
@@ -239,7 +242,7 @@ public record RunStatus(
 
   /** Whether {@code invite --withdraw} continues the run's training in a new run. */
   public static boolean survivesWithdrawal(RunView view) {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     return run.algorithm().trainsNetwork()
         && !run.hasExactSums()
         && !run.hasDifferentialPrivacy()
@@ -247,7 +250,7 @@ public record RunStatus(
   }
 
   /** How a run with {@code privacy.patience} deals with partners that are away. */
-  public static String patience(RunDefinition run) {
+  public static String patience(TrainingPlan run) {
     return "If %d of the %d partners are there, the run continues without the others after %s."
         .formatted(
             run.definition().getPrivacy().getQuorum(),

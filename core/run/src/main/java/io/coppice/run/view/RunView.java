@@ -1,28 +1,30 @@
 package io.coppice.run.view;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.DeviceBudget;
-import io.coppice.run.Fault;
+import io.coppice.protocol.Fault;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.ledger.Participant;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.Status;
-import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.Participant;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.ledger.Status;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
@@ -119,8 +121,8 @@ public final class RunView implements AutoCloseable {
     private final Set<String> evaluators = new HashSet<>();
   }
 
-  private final RunDefinition run;
-  private final Supplier<List<RunDefinition>> all;
+  private final TrainingPlan run;
+  private final Supplier<List<TrainingPlan>> all;
   private final PrivacyGuarantee protection;
   private final RunRecords records;
   private final LogReader reader;
@@ -172,8 +174,8 @@ public final class RunView implements AutoCloseable {
   private RunFinished finished;
 
   /** Views one run from its start. */
-  public RunView(EventLog log, RunDefinition run) {
-    this(log.serdes(), run, log.reader(run.id()), log::runs);
+  public RunView(EventLog log, TrainingPlan run) {
+    this(log.serdes(), run, log.reader(run.id()), () -> Plans.all(log));
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     reader.followSince(topics(List.of(run)), partition, run.searchedSince());
   }
@@ -185,7 +187,7 @@ public final class RunView implements AutoCloseable {
    * @param all the runs of the log
    */
   public RunView(
-      LogSerdes serdes, RunDefinition run, LogReader reader, Supplier<List<RunDefinition>> all) {
+      LogSerdes serdes, TrainingPlan run, LogReader reader, Supplier<List<TrainingPlan>> all) {
     this.run = run;
     this.all = all;
     this.protection = PrivacyGuarantee.of(run, all);
@@ -198,20 +200,20 @@ public final class RunView implements AutoCloseable {
   }
 
   /** Reads the current state of a run. The view is not updated later. */
-  public static RunView of(EventLog log, RunDefinition run) {
+  public static RunView of(EventLog log, TrainingPlan run) {
     return of(log, List.of(run)).getFirst();
   }
 
   /** Reads the current state of several runs in one pass. The views are not updated later. */
-  public static List<RunView> of(EventLog log, List<RunDefinition> runs) {
+  public static List<RunView> of(EventLog log, List<TrainingPlan> runs) {
     Map<String, RunView> views = new LinkedHashMap<>();
     if (!runs.isEmpty()) {
       try (LogReader reader =
           runs.size() == 1
               ? new LogReader(log.cluster(), runs.getFirst().id())
               : new LogReader(log.cluster())) {
-        runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, log::runs)));
-        long since = runs.stream().mapToLong(RunDefinition::searchedSince).min().orElseThrow();
+        runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, () -> Plans.all(log))));
+        long since = runs.stream().mapToLong(TrainingPlan::searchedSince).min().orElseThrow();
         reader.followSince(topics(runs), since);
         EventLog.readToEnd(
             reader,
@@ -221,8 +223,8 @@ public final class RunView implements AutoCloseable {
     return List.copyOf(views.values());
   }
 
-  private static List<Topic> topics(List<RunDefinition> runs) {
-    Stream<Topic> ledgers = runs.stream().map(RunDefinition::ledger).distinct();
+  private static List<Topic> topics(List<TrainingPlan> runs) {
+    Stream<Topic> ledgers = runs.stream().map(TrainingPlan::ledger).distinct();
     return Stream.concat(ledgers, Stream.of(Topic.MASKS, Topic.METRICS)).toList();
   }
 
@@ -272,7 +274,7 @@ public final class RunView implements AutoCloseable {
         return mask;
       }
       case METRICS -> {
-        Optional<MetricEntry> metric = records.metric(entry);
+        Optional<MetricEntry> metric = EvaluationRecords.metric(run, records, entry);
         metric.map(MetricEntry::getEvent).ifPresent(event -> takeMetric(event, entry.timestamp()));
         return metric;
       }
@@ -385,7 +387,7 @@ public final class RunView implements AutoCloseable {
     }
   }
 
-  public RunDefinition run() {
+  public TrainingPlan run() {
     return run;
   }
 
@@ -796,7 +798,7 @@ public final class RunView implements AutoCloseable {
     return earlier().anyMatch(other -> !other.layout().equals(run.layout()));
   }
 
-  private Stream<RunDefinition> earlier() {
+  private Stream<TrainingPlan> earlier() {
     return run.continuesFrom().stream()
         .flatMap(from -> all.get().stream().filter(other -> other.id().equals(from.getRun())));
   }
@@ -806,7 +808,7 @@ public final class RunView implements AutoCloseable {
     Double cost = run.definition().getPruning().getTargetCost();
     return cost != null
         && earlier()
-            .map(RunDefinition::definition)
+            .map(TrainingPlan::definition)
             .anyMatch(
                 other ->
                     other.getPruning().getTargetCost() == null

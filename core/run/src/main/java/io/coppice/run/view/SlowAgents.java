@@ -1,8 +1,9 @@
 package io.coppice.run.view;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Agent;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Agent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
@@ -27,7 +28,7 @@ final class SlowAgents {
 
   private record Answer(int round, long at) {}
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Map<Integer, Long> openedAt = new HashMap<>();
 
   /** The newest of each agent. */
@@ -38,7 +39,7 @@ final class SlowAgents {
 
   private int shortenedUpdates;
 
-  SlowAgents(RunDefinition run) {
+  SlowAgents(TrainingPlan run) {
     this.run = run;
   }
 

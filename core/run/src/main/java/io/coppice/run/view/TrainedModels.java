@@ -1,10 +1,12 @@
 package io.coppice.run.view;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.RunModels;
 import java.util.List;
 
@@ -18,7 +20,7 @@ public final class TrainedModels {
    *
    * @throws IllegalArgumentException if Coppice has no layers for the network
    */
-  public static TrainedModel of(EventLog log, RunDefinition run, RunModel model) {
+  public static TrainedModel of(EventLog log, TrainingPlan run, RunModel model) {
     DataSpec data = run.dataSpec();
     return new TrainedModel(
         run.id(),
@@ -29,16 +31,16 @@ public final class TrainedModels {
         hasCountedShares(log, run) ? data : data.with(data.classes(), List.of()),
         model.mask(),
         model.parameters(),
-        String.join(" ", PrivacyGuarantee.of(run, log::runs).ofModel()),
+        String.join(" ", PrivacyGuarantee.of(run, () -> Plans.all(log)).ofModel()),
         run.logitOffsets());
   }
 
   /** Without statistics, the class shares are only those of the operator's own samples. */
-  private static boolean hasCountedShares(EventLog log, RunDefinition run) {
+  private static boolean hasCountedShares(EventLog log, TrainingPlan run) {
     if (run.dataSpec().columns().isEmpty() || run.dataSpec().shares().isEmpty()) {
       return false;
     }
-    List<RunDefinition> all = log.runs();
+    List<TrainingPlan> all = Plans.all(log);
     String first = run.lineage(all).getLast();
     return all.stream().anyMatch(one -> one.precedes(first) && log.state(one).closedRounds() > 0);
   }

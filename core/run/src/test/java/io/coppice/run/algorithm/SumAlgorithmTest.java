@@ -1,16 +1,17 @@
 package io.coppice.run.algorithm;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.data.Dataset;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.schemas.MaskPublished;
@@ -44,14 +45,14 @@ class SumAlgorithmTest {
     }
 
     @Override
-    public long[] sum(RunDefinition run, Dataset data, List<long[]> earlier) {
+    public long[] sum(TrainingPlan run, Dataset data, List<long[]> earlier) {
       return earlier.isEmpty()
           ? new long[] {3000L * data.size(), 4000L * data.size()}
           : new long[] {earlier.getFirst()[1]};
     }
 
     @Override
-    public String describe(RunDefinition run, List<long[]> totals) {
+    public String describe(TrainingPlan run, List<long[]> totals) {
       return totals.stream().map(Arrays::toString).toList().toString();
     }
 
@@ -68,15 +69,15 @@ class SumAlgorithmTest {
     }
 
     @Override
-    public <V> V train(RunDefinition run, Function<LocalTrainer, V> work) {
+    public <V> V train(TrainingPlan run, Function<LocalTrainer, V> work) {
       throw new AssertionError("Sums need no trainer.");
     }
   }
 
   private final TwoRounds algorithm = new TwoRounds();
   private final TrainingRun definition = Definitions.run("sums").setRounds(2).build();
-  private final RunDefinition run =
-      new RunDefinition(
+  private final TrainingPlan run =
+      new TrainingPlan(
           definition,
           0,
           new AtomicReference<>(),

@@ -1,9 +1,10 @@
 package io.coppice.run.model;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.run.model.Checkpoints.Checkpoint;
 import io.coppice.run.model.Checkpoints.Collector;
@@ -17,7 +18,7 @@ class CheckpointsTest {
 
   private static final List<Long> POSITIONS = List.of(3L, 0L, 17L);
 
-  private final RunDefinition run = TestRecords.run();
+  private final TrainingPlan run = TestRecords.run();
 
   private List<CheckpointShard> cut(int round, float[] parameters) {
     return cut(round, 2, parameters);

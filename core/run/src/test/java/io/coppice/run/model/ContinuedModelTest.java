@@ -1,5 +1,6 @@
 package io.coppice.run.model;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,9 +9,9 @@ import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.Target;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.run.LogData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.PictureFitting;
@@ -42,7 +43,7 @@ class ContinuedModelTest {
         LogData.write(
             DataSpec.ofColumns(Optional.of("dose"), columns, List.of())
                 .predicting(new Target(5, 2, "mg"))));
-    RunDefinition earlier = RunDefinition.of(first, 0);
+    TrainingPlan earlier = TrainingPlan.of(first, 0);
     RunModel model =
         new RunModel(0, null, Mask.full(earlier.layout()), earlier.initialParameters());
     List<Consumer<TrainingRun>> changes =

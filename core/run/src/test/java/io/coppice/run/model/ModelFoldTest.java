@@ -1,16 +1,17 @@
 package io.coppice.run.model;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
-import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.IgnoredRecord.Reason;
-import io.coppice.run.log.LogPosition;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.IgnoredRecord.Reason;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
@@ -37,7 +38,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class ModelFoldTest {
 
-  private final RunDefinition run = TestRecords.run();
+  private final TrainingPlan run = TestRecords.run();
   private final Mask full = Mask.full(run.layout());
   private final Mask even = TestRecords.half(run, 0);
   private final Mask odd = TestRecords.half(run, 1);
@@ -45,7 +46,7 @@ class ModelFoldTest {
   private final List<float[]> importances = new ArrayList<>();
   private final List<IgnoredRecord> ignored = new ArrayList<>();
 
-  private ModelFold fold(RunDefinition definition, boolean collectsImportance) {
+  private ModelFold fold(TrainingPlan definition, boolean collectsImportance) {
     folded.clear();
     return fold(
         definition,
@@ -57,12 +58,12 @@ class ModelFoldTest {
   }
 
   /** A fold up to the last round. The test collects what it ignores. */
-  private ModelFold fold(RunDefinition definition, FoldDetail detail, Consumer<FoldedRound> told) {
+  private ModelFold fold(TrainingPlan definition, FoldDetail detail, Consumer<FoldedRound> told) {
     return fold(definition, detail, Integer.MAX_VALUE, told);
   }
 
   private ModelFold fold(
-      RunDefinition definition, FoldDetail detail, int lastRound, Consumer<FoldedRound> told) {
+      TrainingPlan definition, FoldDetail detail, int lastRound, Consumer<FoldedRound> told) {
     ignored.clear();
     return new ModelFold(definition, detail, lastRound, told, ignored::add);
   }
@@ -99,7 +100,7 @@ class ModelFoldTest {
         run, ShardKind.DELTA, round, version, mask.activeParameters(), value);
   }
 
-  private ModelFold started(RunDefinition definition, boolean collectsImportance) {
+  private ModelFold started(TrainingPlan definition, boolean collectsImportance) {
     ModelFold fold = fold(definition, collectsImportance);
     fold.onMask(TestRecords.published(0, 0, full));
     fold.restore(0, 0, new float[definition.layout().size()]);
@@ -180,7 +181,7 @@ class ModelFoldTest {
             .build();
     definition.getTraining().setLongSums(rule);
     definition.getTraining().setServerOptimiser(optimiser);
-    RunDefinition limited = RunDefinition.of(definition, 0);
+    TrainingPlan limited = TrainingPlan.of(definition, 0);
     Mask all = Mask.full(limited.layout());
     double[] lengths = {6, 1, 90, 0, 1, 25, 25, 25};
     StringBuilder verdicts = new StringBuilder();
@@ -221,7 +222,7 @@ class ModelFoldTest {
             .setTraining(Definitions.training(10, 10, 0.1, 1.0))
             .build();
     definition.getTraining().setLongSums(LongSums.SKIP);
-    RunDefinition limited = RunDefinition.of(definition, 0);
+    TrainingPlan limited = TrainingPlan.of(definition, 0);
     Mask all = Mask.full(limited.layout());
     int values = all.activeParameters();
     ModelFold fold = started(limited, all, 0, limited.initialParameters(), _ -> {});
@@ -242,7 +243,7 @@ class ModelFoldTest {
   }
 
   private static ModelFold started(
-      RunDefinition run, Mask mask, int round, float[] checkpoint, Consumer<FoldedRound> told) {
+      TrainingPlan run, Mask mask, int round, float[] checkpoint, Consumer<FoldedRound> told) {
     ModelFold fold = new ModelFold(run, FoldDetail.MODEL, told);
     fold.onMask(TestRecords.published(0, 0, mask));
     fold.restore(round, 0, checkpoint);
@@ -251,7 +252,7 @@ class ModelFoldTest {
 
   @Test
   void serverLearningRateScalesEveryAggregate() {
-    RunDefinition slower = TestRecords.run();
+    TrainingPlan slower = TestRecords.run();
     slower.definition().getTraining().setServerLearningRate(0.25);
     ModelFold fold = started(slower, false);
     fold.onClosed(TestRecords.closed(slower, 0, 0, full));
@@ -392,10 +393,10 @@ class ModelFoldTest {
   }
 
   /** A run with one decision. */
-  private static RunDefinition deciding(int round, DecisionUpload upload) {
+  private static TrainingPlan deciding(int round, DecisionUpload upload) {
     TrainingRun.Builder definition = TestRecords.definition();
     definition.getPruning().setDecisions(new DecisionSchedule(round, 1, round, upload));
-    return RunDefinition.of(definition.build(), 0);
+    return TrainingPlan.of(definition.build(), 0);
   }
 
   @Test

@@ -1,14 +1,15 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;
@@ -55,7 +56,7 @@ class MaskPolicyTest {
     // A quarter in two prunings is half each: 8, 4, 2.
     TrainingRun run = PolicyRun.definition("iterative", 0.25).build();
     run.getPruning().setDecisions(new DecisionSchedule(3, 2, 5, DecisionUpload.NOTHING));
-    RunDefinition definition = PolicyRun.of(run, PolicyRun.layout(8));
+    TrainingPlan definition = PolicyRun.of(run, PolicyRun.layout(8));
     float[] parameters = {8, -7, 6, -5, 4, -3, 2, -1};
     Decider decider = MaskPolicy.named("iterative").begin(definition);
     assertThat(decider.remembers()).isFalse();
@@ -75,7 +76,7 @@ class MaskPolicyTest {
   /** A partner can send negative values, or finite ones whose sum overflows. */
   @Test
   void pruneFlDecidesDespiteImpossibleImportance() {
-    RunDefinition run =
+    TrainingPlan run =
         PolicyRun.scheduled(PolicyRun.definition("prunefl", null), PolicyRun.layout(4));
     Decider decider = MaskPolicy.named("prunefl").begin(run);
     Mask full = Mask.full(run.layout());
@@ -91,7 +92,7 @@ class MaskPolicyTest {
   void snipScoresTheRoundsStartModel() {
     // Scores |before x delta / 0.5|: 2, 4, 0, 12. trunc(0.4 x 4) = 1, so the threshold is 4, and
     // two stay.
-    RunDefinition run = PolicyRun.scheduled(PolicyRun.definition("snip", 0.4), PolicyRun.layout(4));
+    TrainingPlan run = PolicyRun.scheduled(PolicyRun.definition("snip", 0.4), PolicyRun.layout(4));
     RoundOutcome plain =
         PolicyRun.round(run, 0, Mask.full(run.layout()), new float[] {9, 9, 9, 9}, null);
     RoundOutcome round =
@@ -112,8 +113,8 @@ class MaskPolicyTest {
   void unitsCutsWholeNeuronsUntilTheModelIsCheapEnough() {
     TrainingRun.Builder draft = PolicyRun.definition("units", null);
     draft.getPruning().setTargetCost(0.2);
-    RunDefinition run =
-        PolicyRun.scheduled(draft, RunDefinition.of(draft.build(), 0).architecture().layout());
+    TrainingPlan run =
+        PolicyRun.scheduled(draft, TrainingPlan.of(draft.build(), 0).architecture().layout());
     UnitMasks units = new UnitMasks(Units.of(run.architecture().stack()), run.layout());
     float[] delta = new float[run.layout().size()];
     SplitMix64 random = new SplitMix64(1);
@@ -148,7 +149,7 @@ class MaskPolicyTest {
         .isEqualTo("bound");
 
     draft.getPruning().setReconfigureEvery(1);
-    RunDefinition hurried = PolicyRun.scheduled(draft, run.layout());
+    TrainingPlan hurried = PolicyRun.scheduled(draft, run.layout());
     Decider atOnce = MaskPolicy.named("units").begin(hurried);
     mask = Mask.full(run.layout());
     for (int round = 0; round <= hurried.decisions().last(); round++) {
@@ -159,7 +160,7 @@ class MaskPolicyTest {
     assertThat(mask.density()).as("after three rounds").isBetween(0.15, 0.2);
   }
 
-  private static RoundOutcome unitsRound(RunDefinition run, int round, Mask mask, float[] delta) {
+  private static RoundOutcome unitsRound(TrainingPlan run, int round, Mask mask, float[] delta) {
     float[] parameters = run.initialParameters();
     RoundOutcome plain = PolicyRun.round(run, round, mask, parameters, null);
     return new RoundOutcome(run, plain.cost(), round, mask, parameters, delta, parameters, null);
@@ -192,7 +193,7 @@ class MaskPolicyTest {
     return MaskPolicy.named(policy).schedule(PolicyRun.definition(policy, density).build());
   }
 
-  private static Mask full(RunDefinition run) {
+  private static Mask full(TrainingPlan run) {
     return Mask.full(run.layout());
   }
 

@@ -1,9 +1,10 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.example.RandomSparse;
 import io.coppice.testing.Repository;
 import java.io.IOException;
@@ -33,7 +34,7 @@ class PolicyDocsTest {
 
   @Test
   void exampleKeepsTheDensity() {
-    RunDefinition run =
+    TrainingPlan run =
         PolicyRun.scheduled(PolicyRun.definition("random-sparse", 0.25), PolicyRun.layout(100, 20));
     RandomSparse policy = new RandomSparse();
     float[] parameters = new float[120];

@@ -1,9 +1,10 @@
 package io.coppice.run.policy;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.pruning.CostModel;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
@@ -48,7 +49,7 @@ final class PolicyRun {
   }
 
   /** The definition with the schedule of its policy, of a model of this layout. */
-  static RunDefinition scheduled(TrainingRun.Builder definition, ParameterLayout layout) {
+  static TrainingPlan scheduled(TrainingRun.Builder definition, ParameterLayout layout) {
     TrainingRun draft = definition.build();
     MaskPolicy policy = MaskPolicy.named(draft.getPruning().getPolicy());
     policy.check(draft);
@@ -56,9 +57,9 @@ final class PolicyRun {
     return of(draft, layout);
   }
 
-  static RunDefinition of(TrainingRun run, ParameterLayout layout) {
-    return new RunDefinition(
-        run, 0, RunDefinition.of(run, 0).network(), new AtomicReference<>(), layout);
+  static TrainingPlan of(TrainingRun run, ParameterLayout layout) {
+    return new TrainingPlan(
+        run, 0, TrainingPlan.of(run, 0).network(), new AtomicReference<>(), layout);
   }
 
   static ParameterLayout layout(int... weights) {
@@ -71,7 +72,7 @@ final class PolicyRun {
 
   /** A round that costs 5 ms per weight and 1 s on top. */
   static RoundOutcome round(
-      RunDefinition run, int round, Mask mask, float[] parameters, float[] upload) {
+      TrainingPlan run, int round, Mask mask, float[] parameters, float[] upload) {
     double[] seconds = new double[run.layout().prunable().size()];
     java.util.Arrays.fill(seconds, 0.004);
     return new RoundOutcome(

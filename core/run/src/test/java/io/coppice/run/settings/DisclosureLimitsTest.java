@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.ServerOptimiser;

@@ -2,7 +2,7 @@ package io.coppice.run.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contributor;

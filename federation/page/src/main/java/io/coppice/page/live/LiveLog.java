@@ -1,12 +1,15 @@
 package io.coppice.page.live;
 
+import java.util.HashSet;
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;
@@ -68,7 +71,7 @@ public final class LiveLog implements AutoCloseable {
   }
 
   /** A run's definition. */
-  public Optional<RunDefinition> find(String run) {
+  public Optional<TrainingPlan> find(String run) {
     return runs.find(run);
   }
 
@@ -85,7 +88,8 @@ public final class LiveLog implements AutoCloseable {
   /** Reads the log once, from its start. After a failure, a new follower starts from nothing. */
   private final class Follower extends RestartingWorker.Work {
     private final LiveRuns state = new LiveRuns(masks);
-    private long entries;
+    private final Set<String> defined = new HashSet<>();
+private long entries;
 
     @Override
     public void run() {
@@ -132,8 +136,8 @@ public final class LiveLog implements AutoCloseable {
 
     private void define(Entry entry, LogReader reader) {
       RunRecords.definition(entry, log.serdes(), reader.partitions(Topic.RUNS), new IgnoredLog())
-          .filter(run -> !state.has(run.id()))
-          .ifPresent(run -> state.add(new RunView(log.serdes(), run, reader, log::runs)));
+          .filter(run -> defined.add(run.id())).flatMap(Plans::of)
+          .ifPresent(run -> state.add(new RunView(log.serdes(), run, reader, () -> Plans.all(log))));
     }
   }
 }

@@ -1,11 +1,12 @@
 package io.coppice.page.live;
 
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogReader.Entry;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.run.view.RunView;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -90,7 +91,7 @@ final class LiveRuns {
   }
 
   /** A run's definition. */
-  synchronized Optional<RunDefinition> find(String run) {
+  synchronized Optional<TrainingPlan> find(String run) {
     return Optional.ofNullable(runs.get(run)).map(LiveRun::run);
   }
 

@@ -1,11 +1,11 @@
 package io.coppice.page.live;
 
 import io.coppice.common.Buffers;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.LogRecord;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.LogPosition;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
 import java.io.ByteArrayOutputStream;

@@ -3,7 +3,7 @@ package io.coppice.page.terminal;
 import static io.coppice.common.Figures.clock;
 import static io.coppice.common.Figures.decimals;
 
-import io.coppice.run.view.EventText;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;

@@ -1,13 +1,15 @@
 package io.coppice.page.web;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.explain.RoundExplainer;
 import io.coppice.common.user.UserError;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.live.LiveLog;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -38,7 +40,7 @@ class AuditController {
   /** Starts to verify a run. */
   @Post("/proof")
   HttpResponse<String> verify(String run) {
-    Optional<RunDefinition> found = log.find(run);
+    Optional<TrainingPlan> found = log.find(run);
     found.ifPresent(proofs::start);
     return found.isEmpty() ? HttpResponse.notFound() : HttpResponse.accepted();
   }
@@ -53,7 +55,7 @@ class AuditController {
   @Get("/savings")
   HttpResponse<String> savings(String run) throws InterruptedException {
     EventLog source = log.log();
-    Optional<RunDefinition> found = log.find(run);
+    Optional<TrainingPlan> found = log.find(run);
     if (found.isEmpty()) {
       return HttpResponse.notFound();
     }
@@ -70,7 +72,7 @@ class AuditController {
   /** Who contributed to a round, and how the next mask was decided. */
   @Get("/rounds/{round}")
   HttpResponse<String> explain(String run, int round) {
-    Optional<RunDefinition> found = log.find(run);
+    Optional<TrainingPlan> found = log.find(run);
     if (found.isEmpty()) {
       return HttpResponse.notFound();
     }

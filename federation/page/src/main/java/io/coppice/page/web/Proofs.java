@@ -1,13 +1,14 @@
 package io.coppice.page.web;
 
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.common.user.UserError;
 import io.coppice.page.live.LiveLog;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.micronaut.context.annotation.Requires;
 import jakarta.annotation.PreDestroy;
 import jakarta.inject.Singleton;
@@ -37,7 +38,7 @@ class Proofs {
   }
 
   /** Verifies a run, unless a verification is in progress. */
-  void start(RunDefinition run) {
+  void start(TrainingPlan run) {
     proofs.compute(
         run.id(),
         (_, before) -> {
@@ -67,13 +68,13 @@ class Proofs {
 
   /** One verification. */
   private final class Proof implements Runnable {
-    private final RunDefinition run;
+    private final TrainingPlan run;
     private final AtomicInteger rounds = new AtomicInteger();
 
     /** Null until the verification ends. */
     private volatile ObjectNode result;
 
-    Proof(RunDefinition run) {
+    Proof(TrainingPlan run) {
       this.run = run;
     }
 

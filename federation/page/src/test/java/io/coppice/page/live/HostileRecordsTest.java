@@ -1,14 +1,15 @@
 package io.coppice.page.live;
 
+import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RunRecords;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
@@ -67,7 +68,7 @@ class HostileRecordsTest {
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
   private final RecordMutator mutator =
       new RecordMutator(serdes, 1, List.of("run", "a", "evaluator"), Map.of(), Fuzzing.SEED);
-  private final RunDefinition run = RunDefinition.of(open(), 0);
+  private final TrainingPlan run = TrainingPlan.of(open(), 0);
   private final RunState state = new RunState(run);
   private final List<Raw> log = new ArrayList<>();
 
@@ -136,7 +137,7 @@ class HostileRecordsTest {
     assertThat(view.newestVerdict().orElseThrow().evaluated()).isEqualTo(once);
   }
 
-  private void show(RunDefinition shown, List<Raw> records, String change) {
+  private void show(TrainingPlan shown, List<Raw> records, String change) {
     try {
       LiveRuns runs = new LiveRuns(new MaskStore(null));
       runs.add(new RunView(serdes, shown, null, List::of));

@@ -1,14 +1,15 @@
 package io.coppice.page.live;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.privacy.RunKeys;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
@@ -66,7 +67,7 @@ class LiveRunsTest {
   private long offset;
 
   /** Starts a run and opens its first round for so many agents. */
-  private void start(RunDefinition run, int agents) {
+  private void start(TrainingPlan run, int agents) {
     state = new RunState(run);
     view = new RunView(serdes, run, null, List::of);
     runs.add(view);
@@ -159,10 +160,10 @@ class LiveRunsTest {
     return runs.changes(Set.of("run"), since);
   }
 
-  private static RunDefinition definition(int agents) {
+  private static TrainingPlan definition(int agents) {
     TrainingRun.Builder run = Definitions.run("run");
     run.getParticipation().setExpectedAgents(agents);
-    return RunDefinition.of(run.build(), 42);
+    return TrainingPlan.of(run.build(), 42);
   }
 
   @Test
@@ -236,7 +237,7 @@ class LiveRunsTest {
     for (int agent = 0; agent < 4; agent++) {
       keys.put("agent-" + agent, Signatures.encode(Signatures.newKeyPair().getPublic()));
     }
-    start(RunDefinition.of(partners.makePrivate(Definitions.run("run"), keys).build(), 42), 4);
+    start(TrainingPlan.of(partners.makePrivate(Definitions.run("run"), keys).build(), 42), 4);
     List<Contributor> three = contributors(List.of("agent-0", "agent-1", "agent-2"));
     Instant late = Instant.EPOCH.plusSeconds(3600);
     ledger(new ContributorsNamed(0, CloseReason.DEADLINE, three, late));
@@ -259,7 +260,7 @@ class LiveRunsTest {
     run.getArchitecture().setInputShape(List.of(1, 36, 36));
     run.getParticipation().setExpectedAgents(AGENTS);
     run.getCost().setComputationSecondsPerWeight(List.of(1e-6, 1e-6, 1e-6, 1e-6));
-    RunDefinition definition = RunDefinition.of(run.build(), 42);
+    TrainingPlan definition = TrainingPlan.of(run.build(), 42);
     assertThat(definition.layout().size()).isGreaterThan(10_000_000);
     long empty = usedBytes();
     start(definition, AGENTS);

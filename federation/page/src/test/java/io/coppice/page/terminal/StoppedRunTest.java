@@ -1,15 +1,17 @@
 package io.coppice.page.terminal;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.engine.model.Mask;
-import io.coppice.run.LogTensors;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.view.EventText;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CloseReason;
@@ -53,7 +55,7 @@ class StoppedRunTest {
     try (EmbeddedCluster embedded =
         EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
       EventLog log = EventLog.of(embedded.config());
-      RunDefinition run = log.define(Definitions.run("watched").build());
+      TrainingPlan run = Plans.define(log, Definitions.run("watched").build());
       try (RunView view = new RunView(log, run);
           TransactionalWriter writer = new TransactionalWriter(log.cluster(), "ledger", run.id());
           RunDisplay plain = new PlainDisplay(new PrintWriter(printed), Duration.ofDays(1))) {
@@ -100,7 +102,7 @@ class StoppedRunTest {
     try (EmbeddedCluster embedded =
         EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
       EventLog log = EventLog.of(embedded.config());
-      RunDefinition run = log.define(Definitions.run("late").setRounds(1).build());
+      TrainingPlan run = Plans.define(log, Definitions.run("late").setRounds(1).build());
       finishLongAgo(log, run);
       try (RunView view = new RunView(log, run)) {
         AtomicInteger looks = new AtomicInteger();
@@ -112,7 +114,7 @@ class StoppedRunTest {
     }
   }
 
-  private static void finishLongAgo(EventLog log, RunDefinition run) {
+  private static void finishLongAgo(EventLog log, TrainingPlan run) {
     RunState state = new RunState(run);
     ByteBuffer none = ByteBuffer.allocate(0);
     Mask full = Mask.full(run.layout());
@@ -167,7 +169,7 @@ class StoppedRunTest {
   }
 
   private static void append(
-      TransactionalWriter writer, LogSerdes serdes, RunDefinition run, Object event) {
+      TransactionalWriter writer, LogSerdes serdes, TrainingPlan run, Object event) {
     writer.begin();
     writer.sendByRun(Topic.ROUNDS, serdes.rounds, run.id(), new LedgerEntry(run.id(), event));
     writer.commit();
@@ -188,7 +190,7 @@ class StoppedRunTest {
     RunView view =
         new RunView(
             new LogSerdes(new InMemoryRegistry()),
-            RunDefinition.of(Definitions.run("watched").build(), 0),
+            TrainingPlan.of(Definitions.run("watched").build(), 0),
             null,
             List::of);
     assertThat(LiveDisplay.lines(view, 24, 65))

@@ -1,5 +1,7 @@
 package io.coppice.partner.card;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -28,8 +30,8 @@ import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
@@ -91,7 +93,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** The card of a run's model. */
   public static ModelCard of(TrainedModel model, EventLog log, RunView view) {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     ModelCard card = of(model);
     ObjectNode json = card.json;
     json.put(
@@ -230,13 +232,13 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** The model that a run began with was trained by an earlier run, or outside of Coppice. */
   private void nameTrainers(EventLog log, RunView view, int round) {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     ArrayNode trainers = json.putArray("trainers");
     if (round < 0) {
       run.continuesFrom()
           .ifPresent(
               from ->
-                  log.runs().stream()
+                  Plans.all(log).stream()
                       .takeWhile(earlier -> !earlier.id().equals(run.id())) // no circles
                       .filter(earlier -> earlier.id().equals(from.getRun()))
                       .forEach(
@@ -355,7 +357,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
    * @param isUnseen whether it is certain that the run has not trained on them
    * @throws DataFormatException if they do not fit the model, or are too few
    */
-  public ModelCard knowing(RunDefinition run, long[] sum, Dataset photos, boolean isUnseen) {
+  public ModelCard knowing(TrainingPlan run, long[] sum, Dataset photos, boolean isUnseen) {
     LayerStack stack = model.architecture().stack();
     Dataset inputs = photos.preprocessToPredict(model.data(), stack.input());
     return with(

@@ -15,7 +15,7 @@ import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
 import java.util.Arrays;

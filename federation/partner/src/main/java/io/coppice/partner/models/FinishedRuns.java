@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
@@ -7,10 +9,10 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.DeviceBudget;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.UnreadableLogException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
@@ -62,11 +64,11 @@ final class FinishedRuns {
     store = new ModelStore(home);
   }
 
-  boolean isOwn(RunDefinition run) {
+  boolean isOwn(TrainingPlan run) {
     return home.sets().isOwn(run, home.partner());
   }
 
-  private static String key(RunDefinition run) {
+  private static String key(TrainingPlan run) {
     return run.id() + " " + run.definition().getCreatedAt();
   }
 
@@ -77,15 +79,15 @@ final class FinishedRuns {
    * @return false if a model is still to come
    */
   boolean takeNew(Taker taker) throws InterruptedException {
-    List<RunDefinition> all = log.runs();
+    List<TrainingPlan> all = Plans.all(log);
 
     List<String> done = home.lines(FILE);
-    List<RunDefinition> own =
+    List<TrainingPlan> own =
         all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList();
     // A view downloads the reports of all agents, so a run that continues gets none.
     List<RunView> views =
         RunView.of(
-            log, log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList());
+            log, Plans.among(log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList()));
     List<RunView> ended = views.stream().filter(view -> view.finished().isPresent()).toList();
     // After a long absence, a run that has beaten its start stands for all before that start.
     Set<String> beaten =
@@ -99,7 +101,7 @@ final class FinishedRuns {
             .collect(Collectors.toSet());
     Set<String> waiting = new HashSet<>();
     for (RunView view : ended) {
-      RunDefinition run = view.run();
+      TrainingPlan run = view.run();
       String series = run.lineage(all).getLast();
       boolean counts =
           view.lastClosedRound() >= 0 && !view.isArchived() && !beaten.contains(run.id());
@@ -126,7 +128,7 @@ final class FinishedRuns {
 
   /** Returns false if it should be tried again. */
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     try {
       if (run.validatesEachRound() && provenance.isKeeper(run)) {
         // Forged scores could otherwise choose a bad round, or hide a regression.
@@ -193,7 +195,7 @@ final class FinishedRuns {
     return assessment.level();
   }
 
-  private void sayNoGain(RunDefinition run) {
+  private void sayNoGain(TrainingPlan run) {
     say.accept(
         Diagnostic.info("Run %s produced no better model, so nothing changes for you.", run.id()));
   }
@@ -202,7 +204,7 @@ final class FinishedRuns {
    * The best round. Without a keeper it avoids the last, which only the others' updates can prove.
    */
   private int chooseRound(RunView view) {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     int last = view.lastClosedRound();
     int best = view.resultRound();
     boolean isLastDispensable =
@@ -212,7 +214,7 @@ final class FinishedRuns {
 
   private void handOver(RunView view, int round, String claimedSeries, Taker taker)
       throws IOException, InterruptedException {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     Lineage.Replay replay = provenance.replay(run, round);
     if (run.hasDifferentialPrivacy()) {
       view.validation().prove(replay.scores());

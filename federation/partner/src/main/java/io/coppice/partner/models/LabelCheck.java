@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
@@ -11,9 +13,9 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
@@ -52,8 +54,8 @@ public final class LabelCheck {
    *     new
    */
   public static Optional<Diagnostic> doubt(
-      EventLog log, RunView view, RunDefinition agreed, Dataset data) {
-    RunDefinition run = view.run();
+      EventLog log, RunView view, TrainingPlan agreed, Dataset data) {
+    TrainingPlan run = view.run();
     Optional<ClassMetrics> common =
         view.bestRound().flatMap(RoundProgress::verdict).flatMap(MetricsSummary::classes);
     if (common.isEmpty()
@@ -89,7 +91,7 @@ public final class LabelCheck {
   public static Optional<Diagnostic> doubt(
       EventLog log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
     Optional<ClassMetrics> common =
-        log.find(Optional.of(from.getRun()))
+        Plans.find(log, Optional.of(from.getRun()))
             .flatMap(run -> RunView.of(log, run).round(from.getRound()))
             .flatMap(RoundProgress::verdict)
             .flatMap(MetricsSummary::classes);

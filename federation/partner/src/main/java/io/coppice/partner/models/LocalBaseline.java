@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
@@ -11,8 +13,8 @@ import io.coppice.data.Dataset;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
@@ -146,7 +148,7 @@ public final class LocalBaseline {
 
   /** The newest run that has trained with this partner, and had ended at a time. */
   private Optional<RunView> last(Instant at) {
-    return log.runs().reversed().stream()
+    return Plans.all(log).reversed().stream()
         .filter(finished::isOwn)
         .map(run -> RunView.of(log, run))
         .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())
@@ -155,7 +157,7 @@ public final class LocalBaseline {
   }
 
   private void test(RunView view, Dataset data, DifferencingGuard guard) {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     Dataset fitted =
         UserError.reading("Your new data do not fit " + run.id(), () -> run.preprocess(data));
     Dataset fresh = guard.used(data, false);
@@ -188,7 +190,7 @@ public final class LocalBaseline {
    * spread.
    */
   private ModelCard knowing(
-      ModelCard card, RunDefinition run, Optional<long[]> sum, Dataset photos) {
+      ModelCard card, TrainingPlan run, Optional<long[]> sum, Dataset photos) {
     try {
       return sum.map(own -> card.knowing(run, own, photos, false)).orElse(card);
     } catch (IllegalArgumentException e) {
@@ -204,7 +206,7 @@ public final class LocalBaseline {
 
   private void choose(RunView view, String series, ModelCard card, Optional<long[]> sum)
       throws IOException {
-    RunDefinition run = view.run();
+    TrainingPlan run = view.run();
     Dataset train = data.usable().orElseThrow(CancellationException::new); // a later look takes it
     ModelCard common = knowing(card, run, sum, train);
     Optional<Diagnostic> doubt =
@@ -234,7 +236,7 @@ public final class LocalBaseline {
 
   /** Tells what the partner would reach alone, and adds that to the card. */
   private void compare(
-      RunDefinition run, ModelCard common, float[] initial, Dataset train, Optional<Dataset> test) {
+      TrainingPlan run, ModelCard common, float[] initial, Dataset train, Optional<Dataset> test) {
     try {
       Personalisation.of(run, common.model(), initial, train, test, this::awaitIdle)
           .tell(common, say);

@@ -9,7 +9,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.schemas.LogKeys;
 import java.io.File;
 import java.io.IOException;

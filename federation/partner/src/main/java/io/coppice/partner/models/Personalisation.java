@@ -1,5 +1,6 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -13,7 +14,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.source.Datasets;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.blend.Blender;
 import io.coppice.learning.blend.Neighbours;
@@ -30,8 +31,8 @@ import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.DeviceBudget;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.InitialModel;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -142,7 +143,7 @@ public record Personalisation(
    * @throws DataFormatException if the data do not fit the run, or are too few to hold some out
    */
   public static Personalisation of(
-      RunDefinition run,
+      TrainingPlan run,
       TrainedModel common,
       float[] initial,
       Dataset own,
@@ -212,7 +213,7 @@ public record Personalisation(
 
   /** Compares a network that cannot be blended with the same one that the partner trains alone. */
   private static Personalisation withoutBlend(
-      RunDefinition run,
+      TrainingPlan run,
       TrainedModel common,
       float[] initial,
       Dataset own,
@@ -349,7 +350,7 @@ public record Personalisation(
   }
 
   /** The parameters that a partner alone would start from: none that others have trained. */
-  public static float[] initial(EventLog log, RunDefinition run) {
+  public static float[] initial(EventLog log, TrainingPlan run) {
     return run.continuesFrom().isPresent() && !run.algorithm().solvesHead()
         ? run.initialParameters()
         : InitialModel.of(log, run);

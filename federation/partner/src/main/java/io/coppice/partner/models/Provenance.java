@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Lineage.Updates;
 import io.coppice.audit.Violation;
@@ -8,9 +10,9 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.VerifiedLinks;
 import io.coppice.partner.models.Origin.Trust;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.KafkaEvidence;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.settings.KnownNetwork;
 import java.util.HashMap;
 import java.util.List;
@@ -48,7 +50,7 @@ public record Provenance(PartnerHome home, EventLog log) {
    *
    * @return why its models must not be used, in one sentence; empty if they may
    */
-  public Optional<String> doubt(RunDefinition run) throws InterruptedException {
+  public Optional<String> doubt(TrainingPlan run) throws InterruptedException {
     try {
       trace(run);
       return Optional.empty();
@@ -64,7 +66,7 @@ public record Provenance(PartnerHome home, EventLog log) {
    * @param round -1 for the model that the run began with
    * @throws Violation if a record is wrong or missing
    */
-  public Lineage.Replay replay(RunDefinition run, int round) throws InterruptedException {
+  public Lineage.Replay replay(TrainingPlan run, int round) throws InterruptedException {
     // Only round 0 shows that anybody has signed the initial model.
     Updates updates = round < 0 ? Updates.UNCONFIRMED : updates(run);
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
@@ -72,16 +74,16 @@ public record Provenance(PartnerHome home, EventLog log) {
     }
   }
 
-  Origin trace(RunDefinition run) throws UnverifiedException, InterruptedException {
+  Origin trace(TrainingPlan run) throws UnverifiedException, InterruptedException {
     checkAgreed(run);
-    List<RunDefinition> chain = chain(run);
+    List<TrainingPlan> chain = chain(run);
     int start = chain.size() - 1;
     while (start > 0 && stored(chain.get(start)).isEmpty()) {
       start--;
     }
     Origin origin = first(chain.get(start));
     for (int i = start + 1; i < chain.size(); i++) {
-      RunDefinition next = chain.get(i);
+      TrainingPlan next = chain.get(i);
       origin = origin.needing(partners(next));
       origin = origin.needing(link(next, chain.subList(0, i)));
       origin.write(home, next.digest());
@@ -90,9 +92,9 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /** A run and the ancestors that it claims, oldest first, as far as the log has them. */
-  private List<RunDefinition> chain(RunDefinition run) {
-    Map<String, RunDefinition> unseen = new HashMap<>();
-    log.runs().forEach(one -> unseen.put(one.id(), one));
+  private List<TrainingPlan> chain(TrainingPlan run) {
+    Map<String, TrainingPlan> unseen = new HashMap<>();
+    Plans.all(log).forEach(one -> unseen.put(one.id(), one));
     return Stream.iterate(
             run,
             Objects::nonNull,
@@ -101,7 +103,7 @@ public record Provenance(PartnerHome home, EventLog log) {
         .reversed();
   }
 
-  private Origin first(RunDefinition run) throws UnverifiedException {
+  private Origin first(TrainingPlan run) throws UnverifiedException {
     boolean isNameTaken = Origin.hasSeries(home, run.id());
     Optional<Origin> stored = stored(run);
     if (stored.isPresent()) {
@@ -126,7 +128,7 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /** Invented partners could have trained any weights. */
-  private Trust partners(RunDefinition run) throws UnverifiedException {
+  private Trust partners(TrainingPlan run) throws UnverifiedException {
     if (home.isAmong(run.partners())) {
       checkAgreed(run);
     }
@@ -140,9 +142,9 @@ public record Provenance(PartnerHome home, EventLog log) {
     return home.isAmong(run.partners()) ? Trust.NOBODY : Trust.KEEPERS;
   }
 
-  private Trust link(RunDefinition run, List<RunDefinition> ancestors)
+  private Trust link(TrainingPlan run, List<TrainingPlan> ancestors)
       throws UnverifiedException, InterruptedException {
-    RunDefinition earlier = ancestors.getLast();
+    TrainingPlan earlier = ancestors.getLast();
     if (home.isAmong(run.partners())
         && !isKeeper(run)
         && Lineage.isConfirmedByKeepers(log, run, earlier)) {
@@ -160,7 +162,7 @@ public record Provenance(PartnerHome home, EventLog log) {
     }
     // A newcomer must rely on those before it. Later, the operator could pick careless keepers.
     boolean isNewcomer =
-        ancestors.stream().map(RunDefinition::partners).noneMatch(home::isAmong)
+        ancestors.stream().map(TrainingPlan::partners).noneMatch(home::isAmong)
             && new ModelStore(home).best().isEmpty();
     boolean mayRely = home.isAmong(run.partners()) || isNewcomer;
     return mayRely && run.isPrivate() && Lineage.isConfirmedByKeepers(log, run, earlier)
@@ -178,21 +180,21 @@ public record Provenance(PartnerHome home, EventLog log) {
     return Trust.OPERATOR;
   }
 
-  private void checkAgreed(RunDefinition run) throws UnverifiedException {
+  private void checkAgreed(TrainingPlan run) throws UnverifiedException {
     if (!new ConsentPolicy(home).hasAgreedTo(run)) {
       throw new UnverifiedException("You have not agreed to run " + run.id() + ".");
     }
   }
 
-  boolean isKeeper(RunDefinition run) {
+  boolean isKeeper(TrainingPlan run) {
     return run.keepers().contains(home.partner());
   }
 
-  private Updates updates(RunDefinition run) {
+  private Updates updates(TrainingPlan run) {
     return isKeeper(run) ? Updates.ALL : Updates.UNCONFIRMED;
   }
 
-  private Optional<Origin> stored(RunDefinition run) {
+  private Optional<Origin> stored(TrainingPlan run) {
     return Origin.read(home, run.digest());
   }
 }

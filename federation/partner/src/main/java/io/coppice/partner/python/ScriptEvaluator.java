@@ -1,15 +1,16 @@
 package io.coppice.partner.python;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.UserError;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.partner.trainer.VerifiedWeights;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.RunRecords;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
@@ -25,18 +26,18 @@ import java.util.Set;
 /** {@code coppice.evaluate}: tests the models of a run with the operator's script. */
 final class ScriptEvaluator implements RunFollower.Listener {
   private final EventLog log;
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final ScriptTrainer script;
   private final Set<Integer> evaluated = new HashSet<>();
 
-  ScriptEvaluator(EventLog log, RunDefinition run, ScriptTrainer script) {
+  ScriptEvaluator(EventLog log, TrainingPlan run, ScriptTrainer script) {
     this.log = log;
     this.run = run;
     this.script = script;
   }
 
   /** Refuses runs that somebody else evaluates. */
-  static void check(RunDefinition run) {
+  static void check(TrainingPlan run) {
     if (run.hasLayers() || !run.algorithm().trainsNetwork()) {
       throw UserError.badInput(
           "Coppice can compute the network of run %s, so 'coppice host' evaluates it: start that with --test-data.",
@@ -54,7 +55,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
     log.checkNotArchived(run);
     script.prepare(run.definition(), false);
     RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());
-    log.read(run, Topic.METRICS, run.since(), entry -> records.metric(entry).ifPresent(this::note));
+    log.read(run, Topic.METRICS, run.since(), entry -> EvaluationRecords.metric(run, records, entry).ifPresent(this::note));
     try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
       out.println("Testing the models of run " + run.id() + ".");
       while (true) {

@@ -1,11 +1,12 @@
 package io.coppice.partner.python;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.Approver;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.relay.Invitation;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.Invitation;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -56,7 +57,7 @@ public final class ScriptPartner {
     }
   }
 
-  private void handOver(RunDefinition run, float[] weights) {
+  private void handOver(TrainingPlan run, float[] weights) {
     out.println("Run " + run.id() + " is finished.");
     if (!ScriptReader.odds(run).isEmpty()) {
       out.printf(

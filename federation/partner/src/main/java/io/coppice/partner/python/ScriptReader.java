@@ -1,5 +1,7 @@
 package io.coppice.partner.python;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import io.coppice.audit.Lineage;
@@ -9,12 +11,12 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.Provenance;
 import io.coppice.partner.trainer.VerifiedWeights;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.relay.Membership;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.relay.Membership;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
@@ -63,7 +65,7 @@ public final class ScriptReader {
   public void answer() throws InterruptedException {
     try (EvidenceSource source =
         log.isPresent() ? new KafkaEvidence(log.get()) : BundleEvidence.open(directory)) {
-      RunDefinition run = find(source);
+      TrainingPlan run = find(source);
       switch (task.type()) {
         case "open" ->
             pipe.send(
@@ -80,12 +82,12 @@ public final class ScriptReader {
   }
 
   /** The factors on a model's odds. With noise, clipping has undone most of the class weights. */
-  static List<Double> odds(RunDefinition run) {
+  static List<Double> odds(TrainingPlan run) {
     return run.hasDifferentialPrivacy() ? List.of() : run.classWeights();
   }
 
-  private RunDefinition find(EvidenceSource source) {
-    Optional<RunDefinition> found = source.find(task.text("run"));
+  private TrainingPlan find(EvidenceSource source) {
+    Optional<TrainingPlan> found = source.find(task.text("run")).map(Plans::require);
     if (found.isPresent()) {
       return found.get();
     }
@@ -97,7 +99,7 @@ public final class ScriptReader {
             directory, task.text("run").orElseThrow(), String.join(", ", ids));
   }
 
-  private List<RawValue> wantedEvents(EvidenceSource source, RunDefinition run) {
+  private List<RawValue> wantedEvents(EvidenceSource source, TrainingPlan run) {
     Topic topic = Topic.valueOf(task.text("topic").orElseThrow().toUpperCase(Locale.ROOT));
     // Scripts expect the contributors, which a short ledger lacks.
     Topic whole = topic == Topic.ROUNDS ? run.ledger() : topic;
@@ -107,7 +109,7 @@ public final class ScriptReader {
   }
 
   private static List<SpecificRecord> events(
-      EvidenceSource source, RunDefinition run, Topic topic, String kind) {
+      EvidenceSource source, TrainingPlan run, Topic topic, String kind) {
     List<SpecificRecord> events = new ArrayList<>();
     source.forEach(
         run,
@@ -127,7 +129,7 @@ public final class ScriptReader {
     return events.stream().filter(event -> event.getSchema().getName().equals(kind)).toList();
   }
 
-  private float[] load(EvidenceSource source, RunDefinition run) throws InterruptedException {
+  private float[] load(EvidenceSource source, TrainingPlan run) throws InterruptedException {
     log.ifPresent(open -> open.checkNotArchived(run));
     boolean isOver = !events(source, run, Topic.ROUNDS, "RunFinished").isEmpty();
     int newest = run.firstRound() - 1 + events(source, run, Topic.ROUNDS, "RoundClosed").size();
@@ -151,7 +153,7 @@ public final class ScriptReader {
     }
   }
 
-  private float[] weights(EvidenceSource source, RunDefinition run, int round)
+  private float[] weights(EvidenceSource source, TrainingPlan run, int round)
       throws InterruptedException {
     Optional<PartnerHome> home =
         member
@@ -169,7 +171,7 @@ public final class ScriptReader {
     return model.mask().appliedTo(model.parameters());
   }
 
-  private void evaluate(RunDefinition run) {
+  private void evaluate(TrainingPlan run) {
     ScriptEvaluator.check(run);
     EventLog live =
         log.orElseThrow(

@@ -1,19 +1,20 @@
 package io.coppice.partner.python;
 
+import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Figures;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.partner.trainer.Tester;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.TrainingRun;
@@ -35,7 +36,7 @@ final class ScriptTrainer implements Trainer, Tester {
   private final PrintWriter out;
   private final Supplier<byte[]> hashKey;
   private final Optional<String> wanted;
-  private final Map<String, RunDefinition> runs = new ConcurrentHashMap<>();
+  private final Map<String, TrainingPlan> runs = new ConcurrentHashMap<>();
 
   ScriptTrainer(Pipe pipe, PrintWriter out, Supplier<byte[]> hashKey, Optional<String> wanted) {
     this.pipe = pipe;
@@ -64,11 +65,11 @@ final class ScriptTrainer implements Trainer, Tester {
         about("prepare", run.getRunId())
             .put("trains", trains)
             .putRawValue("definition", Pipe.json(run)));
-    runs.put(run.getRunId(), RunDefinition.of(run, 0));
+    runs.put(run.getRunId(), TrainingPlan.of(run, 0));
   }
 
   /** A run that was prepared. */
-  RunDefinition run(String id) {
+  TrainingPlan run(String id) {
     return runs.get(id);
   }
 

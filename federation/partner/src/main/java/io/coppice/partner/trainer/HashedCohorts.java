@@ -3,7 +3,7 @@ package io.coppice.partner.trainer;
 import io.coppice.common.Diagnostic;
 import io.coppice.consent.CohortHistory;
 import io.coppice.consent.PartnerHome;
-import io.coppice.run.RefusedException;
+import io.coppice.protocol.RefusedException;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.AbsenceReason;
 import java.security.SecureRandom;

@@ -2,8 +2,8 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.encoding.Encoding;
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.schemas.ContentDigest;

@@ -1,6 +1,6 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.run.RunModel;
 import io.coppice.schemas.RoundEvaluated;

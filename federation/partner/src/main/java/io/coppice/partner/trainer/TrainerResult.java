@@ -1,5 +1,7 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentService;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
@@ -9,15 +11,15 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.keeper.KeeperService;
 import io.coppice.partner.models.Provenance;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EventLog;
-import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.privacy.Voucher;
-import io.coppice.run.relay.RelayException;
-import io.coppice.run.relay.RelayTransport;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.protocol.privacy.Voucher;
+import io.coppice.protocol.relay.RelayException;
+import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
@@ -60,7 +62,7 @@ public final class TrainerResult {
   private final EventLog log;
   private final Optional<String> wanted;
   private final BiConsumer<String, float[]> taker;
-  private final Set<RunDefinition> givenUp = new HashSet<>();
+  private final Set<TrainingPlan> givenUp = new HashSet<>();
   private final Set<Diagnostic> told = new HashSet<>();
 
   private List<?> lookedAt = List.of();
@@ -86,7 +88,7 @@ public final class TrainerResult {
   /** Hands over the weights once they are there. Returns whether the partner may leave. */
   public boolean look() throws InterruptedException {
     try {
-      return hasNews() && isDone(log.runs());
+      return hasNews() && isDone(Plans.all(log));
     } catch (RelayException | UnreadableLogException e) {
       sayOnce(UserError.sentence(e));
       lookedAt = List.of();
@@ -129,7 +131,7 @@ public final class TrainerResult {
     return true;
   }
 
-  private boolean isDone(List<RunDefinition> runs) throws InterruptedException {
+  private boolean isDone(List<TrainingPlan> runs) throws InterruptedException {
     runs.forEach(this::noteRefusal);
     if (weights.isEmpty()) {
       takeFirst(runs.stream().filter(run -> isCandidate(run) && !givenUp.contains(run)).toList());
@@ -151,11 +153,11 @@ public final class TrainerResult {
     return needing.isEmpty();
   }
 
-  private boolean isCandidate(RunDefinition run) {
+  private boolean isCandidate(TrainingPlan run) {
     return wanted.map(run.id()::equals).orElseGet(() -> partner.workload.hasJoined(run));
   }
 
-  private void noteRefusal(RunDefinition run) {
+  private void noteRefusal(TrainingPlan run) {
     String name = partner.home.partner();
     if (isCandidate(run)
         && run.definition().getTrustedKeys() != null
@@ -178,20 +180,20 @@ public final class TrainerResult {
     }
   }
 
-  private void giveUp(RunDefinition run, String why) {
+  private void giveUp(TrainingPlan run, String why) {
     givenUp.add(run);
     failure = failure.or(() -> Optional.of(why));
   }
 
   /** The order is that of the ledger, so that all partners take the same run. */
-  private void takeFirst(List<RunDefinition> candidates) throws InterruptedException {
-    List<RunDefinition> over =
-        log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList();
+  private void takeFirst(List<TrainingPlan> candidates) throws InterruptedException {
+    List<TrainingPlan> over =
+        Plans.among(log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList());
     List<RunView> views = new ArrayList<>(RunView.of(log, over));
     awaitsRecords = views.removeIf(RunView::isFinishing);
     views.sort(Comparator.comparing(view -> view.finished().orElseThrow().getFinishedAt()));
     for (RunView view : views) {
-      RunDefinition run = view.run();
+      TrainingPlan run = view.run();
       if (view.lastClosedRound() < 0 && wanted.isEmpty()) {
         sayOnce(VerifiedWeights.noModel(run).getMessage());
         continue;
@@ -215,7 +217,7 @@ public final class TrainerResult {
     }
   }
 
-  private void take(RunDefinition run, int last) throws InterruptedException {
+  private void take(TrainingPlan run, int last) throws InterruptedException {
     if (last < 0) {
       throw VerifiedWeights.noModel(run);
     }
@@ -239,7 +241,7 @@ public final class TrainerResult {
     }
   }
 
-  private boolean isActive(RunDefinition run) {
+  private boolean isActive(TrainingPlan run) {
     return partner.agent.activeRunIds().contains(run.id())
         || partner.keeper.activeRunIds().contains(run.id());
   }

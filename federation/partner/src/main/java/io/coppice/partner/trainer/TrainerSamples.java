@@ -1,5 +1,6 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
@@ -8,8 +9,8 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RunFacts;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.Voucher;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.function.Consumer;
@@ -25,7 +26,7 @@ final class TrainerSamples {
 
   private static final SecureRandom SECRET = new SecureRandom();
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Trainer trainer;
   private final PartnerHome home;
   private final ConsentPolicy consent;
@@ -39,7 +40,7 @@ final class TrainerSamples {
   private int[] usable;
 
   TrainerSamples(
-      RunDefinition run,
+      TrainingPlan run,
       Trainer trainer,
       PartnerHome home,
       ConsentPolicy consent,

@@ -1,16 +1,17 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateWeights;
 import java.util.ConcurrentModificationException;
@@ -28,7 +29,7 @@ final class TrainerWork {
   /** How often a round starts while its samples change. */
   private static final int ATTEMPTS = 3;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final Trainer trainer;
   private final TrainerSamples samples;
   private final Consumer<Diagnostic> say;
@@ -38,7 +39,7 @@ final class TrainerWork {
   private float[] importance;
 
   TrainerWork(
-      RunDefinition run,
+      TrainingPlan run,
       Trainer trainer,
       TrainerSamples samples,
       int sampleCount,

@@ -1,5 +1,7 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.run.settings.Plans;
+import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.Workload;
 import io.coppice.common.Diagnostic;
@@ -10,12 +12,12 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.EventLog;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.model.FoldedRound;
-import io.coppice.run.privacy.Voucher;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EarlierRound;
@@ -37,7 +39,7 @@ public final class TrainerWorkload implements Workload {
   private final Trainer trainer;
   private final PartnerHome home;
   private final Consumer<Diagnostic> say;
-  private final Set<RunDefinition> joined = ConcurrentHashMap.newKeySet();
+  private final Set<TrainingPlan> joined = ConcurrentHashMap.newKeySet();
 
   /** Fair, so that runs take turns. */
   private final ReentrantLock turns = new ReentrantLock(true);
@@ -49,7 +51,7 @@ public final class TrainerWorkload implements Workload {
   }
 
   @Override
-  public void checkNetwork(RunDefinition run) {
+  public void checkNetwork(TrainingPlan run) {
     if (!run.algorithm().equals(Algorithm.byDefault(run.hasDifferentialPrivacy()))) {
       throw unfit(
           run,
@@ -67,7 +69,7 @@ public final class TrainerWorkload implements Workload {
   }
 
   @Override
-  public Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
+  public Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
       throws InterruptedException {
     arrange(run); // first, because a run that does not fit must reserve no budget
     agent.consent().decideData(log, run, Optional.empty(), () -> false, () -> 0).enforce();
@@ -79,13 +81,13 @@ public final class TrainerWorkload implements Workload {
       say.accept(
           Diagnostic.info(
               "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less.",
-              run.id(), String.join(" ", PrivacyGuarantee.of(run, log::runs).promise())));
+              run.id(), String.join(" ", PrivacyGuarantee.of(run, () -> Plans.all(log)).promise())));
     }
     joined.add(run);
     return new Session(log, run, count, new TrainerWork(run, trainer, samples, count, say));
   }
 
-  void arrange(RunDefinition run) {
+  void arrange(TrainingPlan run) {
     inTurn(
         run,
         () -> {
@@ -99,17 +101,17 @@ public final class TrainerWorkload implements Workload {
   }
 
   /** Whether the trainer has taken part in a run since this process started. */
-  boolean hasJoined(RunDefinition run) {
+  boolean hasJoined(TrainingPlan run) {
     return joined.contains(run);
   }
 
-  private static RefusedException unfit(RunDefinition run, String why) {
+  private static RefusedException unfit(TrainingPlan run, String why) {
     return new RefusedException(
         AbsenceReason.NETWORK, "You cannot take part in run %s: %s", run.id(), why);
   }
 
   /** A failure of the owner's code becomes a refusal, because another attempt would not help. */
-  private <T> T inTurn(RunDefinition run, Supplier<T> call) {
+  private <T> T inTurn(TrainingPlan run, Supplier<T> call) {
     turns.lock();
     try {
       return call.get();
@@ -126,11 +128,11 @@ public final class TrainerWorkload implements Workload {
 
   private final class Session implements Prepared, ClientWork {
     private final EventLog log;
-    private final RunDefinition run;
+    private final TrainingPlan run;
     private final int sampleCount;
     private final TrainerWork work;
 
-    Session(EventLog log, RunDefinition run, int sampleCount, TrainerWork work) {
+    Session(EventLog log, TrainingPlan run, int sampleCount, TrainerWork work) {
       this.log = log;
       this.run = run;
       this.sampleCount = sampleCount;

@@ -1,11 +1,12 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.partner.models.Provenance;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.util.function.Consumer;
 
 /** Gives an owner's own network only weights that pass the checks of a partner's current model. */
@@ -19,7 +20,7 @@ public final class VerifiedWeights {
    * @throws Violation if a record is wrong or missing
    */
   public static float[] of(
-      Provenance provenance, RunDefinition run, int round, Consumer<Diagnostic> say)
+      Provenance provenance, TrainingPlan run, int round, Consumer<Diagnostic> say)
       throws InterruptedException {
     if (run.isPrivate()) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
@@ -34,12 +35,12 @@ public final class VerifiedWeights {
     return replay.model().mask().appliedTo(replay.model().parameters());
   }
 
-  public static UserError unverified(RunDefinition run, String why) {
+  public static UserError unverified(TrainingPlan run, String why) {
     return UserError.failed(
         "Run %s is NOT verified, so you do not get its weights: %s", run.id(), why);
   }
 
-  public static UserError noModel(RunDefinition run) {
+  public static UserError noModel(TrainingPlan run) {
     return UserError.failed(
         "Run %s was finished before a round closed, so it has no model.", run.id());
   }

@@ -12,7 +12,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.inference.Model;

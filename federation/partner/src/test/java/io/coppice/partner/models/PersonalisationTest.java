@@ -1,12 +1,13 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Scores;
@@ -14,7 +15,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.Personalisation.Skipped;
 import io.coppice.planner.Overrides;
 import io.coppice.run.Footprint;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,8 +36,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("modes")
 class PersonalisationTest {
 
-  private final RunDefinition run =
-      RunDefinition.of(
+  private final TrainingPlan run =
+      TrainingPlan.of(
           new Overrides()
               .set("model.network=logistic")
               .set("model.loss=bce")

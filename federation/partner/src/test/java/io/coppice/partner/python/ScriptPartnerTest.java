@@ -1,11 +1,12 @@
 package io.coppice.partner.python;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.engine.model.ParameterLayout;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -41,7 +42,7 @@ class ScriptPartnerTest {
     assertThatThrownBy(
             () ->
                 ScriptEvaluator.check(
-                    new RunDefinition(
+                    new TrainingPlan(
                         run, 0, new AtomicReference<>(), new AtomicReference<>(), layout)))
         .hasMessageContaining("evaluation.mode=central");
   }

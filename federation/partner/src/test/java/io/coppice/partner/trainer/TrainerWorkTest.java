@@ -1,5 +1,6 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,9 +8,9 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.ParameterLayout;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
@@ -225,8 +226,8 @@ class TrainerWorkTest {
   }
 
   private float[] work(TrainingRun definition, Trainer own, int round) {
-    RunDefinition run =
-        new RunDefinition(definition, 0, new AtomicReference<>(), new AtomicReference<>(), LAYOUT);
+    TrainingPlan run =
+        new TrainingPlan(definition, 0, new AtomicReference<>(), new AtomicReference<>(), LAYOUT);
     TrainerSamples samples =
         new TrainerSamples(
             run, own, home(), new ConsentPolicy(home()), note -> said.add(note.toString()));

@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -8,19 +9,19 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.model.Mask;
+import io.coppice.common.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.MaskPublished;
@@ -59,7 +60,7 @@ class MeasuringTest {
 
   private final Random random = new Random(1);
   @TempDir private Path directory;
-  private RunDefinition run;
+  private TrainingPlan run;
 
   private void define(String settings) {
     Overrides given =
@@ -71,7 +72,7 @@ class MeasuringTest {
                     + settings)
                 .split(" "))
         .forEach(given::set);
-    run = RunDefinition.of(RunPlanner.plan(given, FACTS).definition(), 0);
+    run = TrainingPlan.of(RunPlanner.plan(given, FACTS).definition(), 0);
   }
 
   /**
@@ -180,7 +181,7 @@ class MeasuringTest {
                         .sum()));
       }
     }
-    assertThat(largest / run.limits(run.lastRound()).sensitivity()).isBetween(0.2, 1.0);
+    assertThat(largest / run.sensitivity(run.lastRound())).isBetween(0.2, 1.0);
   }
 
   @Test
@@ -319,9 +320,9 @@ class MeasuringTest {
             one -> new ValidationScore(0, one.error(), one.standardError(), 1).isConclusive());
   }
 
-  private RunDefinition next(Overrides given) {
+  private TrainingPlan next(Overrides given) {
     EarlierRound link = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
-    return RunDefinition.of(
+    return TrainingPlan.of(
         RunPlanner.plan(
                 given,
                 FACTS.with(new Facts.Previous(run, run, link, Mask.full(run.layout()), List.of())))

@@ -1,8 +1,9 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Target;
-import io.coppice.engine.model.ParameterTensor;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import java.util.Map;
 
@@ -51,7 +52,7 @@ final class BiasCorrection {
   /**
    * @param run has a built-in network that predicts a number
    */
-  BiasCorrection(RunDefinition run) {
+  BiasCorrection(TrainingPlan run) {
     Target target = run.dataSpec().target().orElseThrow();
     String head = run.layout().tensors().getLast().layer();
     zero = -target.mean() / target.deviation();

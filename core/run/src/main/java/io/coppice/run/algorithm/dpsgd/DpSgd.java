@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -7,7 +8,7 @@ import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.settings.Settings;
@@ -67,7 +68,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
 
   /** Rejects what noise does not cover. */
   @Override
-  public void check(RunDefinition defined, Problems problems) {
+  public void check(TrainingPlan defined, Problems problems) {
     super.check(defined, problems);
     if (!defined.hasDifferentialPrivacy()) {
       problems.expect(
@@ -116,12 +117,12 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
   }
 
   @Override
-  public UpdateLimits limits(RunDefinition run, int round) {
-    return new UpdateLimits(1, Double.POSITIVE_INFINITY, run.learningRate(round));
+  public UpdateLimits limits(TrainingPlan run) {
+    return new UpdateLimits(1, Double.POSITIVE_INFINITY, 1, true);
   }
 
   @Override
-  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+  public ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device) {
     Dataset train = data.train().cached();
     return (model, _) ->
         Optional.of(device.train(run, trainer -> RecordWork.train(run, model, train, trainer)));

@@ -1,17 +1,18 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.learning.training.CappedError;
 import io.coppice.learning.training.Scores;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -49,16 +50,16 @@ final class MeasuringWork {
    */
   private static final double ONE = 0x1p30;
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final RunModel model;
   private final Map<Sum, Long> sums = new EnumMap<>(Sum.class);
 
-  private MeasuringWork(RunDefinition run, RunModel model) {
+  private MeasuringWork(TrainingPlan run, RunModel model) {
     this.run = run;
     this.model = model;
   }
 
-  static ClientUpdate measure(RunDefinition run, RunModel model, AgentData data) {
+  static ClientUpdate measure(TrainingPlan run, RunModel model, AgentData data) {
     long start = System.nanoTime();
     MeasuringWork work = new MeasuringWork(run, model);
     if (TableDpSgd.validatesIn(run, model.nextRound())) {

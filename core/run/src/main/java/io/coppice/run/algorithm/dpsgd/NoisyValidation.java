@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;
@@ -23,7 +24,7 @@ final class NoisyValidation {
   private double variance;
   private int rounds;
 
-  NoisyValidation(RunDefinition run) {
+  NoisyValidation(TrainingPlan run) {
     ofRecord =
         run.learningRate(run.lastRound())
             / Math.sqrt(Measurement.COPIES)

@@ -1,7 +1,8 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.engine.model.Mask;
-import io.coppice.run.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.Values;
 import io.coppice.schemas.RoundValidated;
@@ -20,7 +21,7 @@ import java.util.Optional;
  */
 final class NormalisedSteps implements ServerStep {
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
 
   /** In layout order; 0 for pruned parameters. */
   private final float[] momentum;
@@ -35,7 +36,7 @@ final class NormalisedSteps implements ServerStep {
   /** The state of the {@link BiasCorrection}; empty without one. */
   private final float[] correction;
 
-  NormalisedSteps(RunDefinition run) {
+  NormalisedSteps(TrainingPlan run) {
     this.run = run;
     this.correction =
         new float[TableDpSgd.calibratesIn(run, run.lastRound()) ? BiasCorrection.STATE : 0];

@@ -1,14 +1,15 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.ClientUpdate;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +23,7 @@ final class RecordWork {
 
   private RecordWork() {}
 
-  static ClientUpdate train(RunDefinition run, RunModel model, Dataset data, LocalTrainer trainer) {
+  static ClientUpdate train(TrainingPlan run, RunModel model, Dataset data, LocalTrainer trainer) {
     long start = System.nanoTime();
     int round = model.nextRound();
     double sensitivity = GaussianAccountant.sensitivity(run, round);

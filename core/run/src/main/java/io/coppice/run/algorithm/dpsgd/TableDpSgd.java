@@ -1,5 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import java.util.Collections;
+import io.coppice.run.TrainingPlan;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -7,9 +9,9 @@ import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
-import io.coppice.run.UpdateShape;
+import io.coppice.protocol.UpdateShape;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.MaskPublished;
@@ -62,7 +64,7 @@ public final class TableDpSgd extends DpSgd {
   }
 
   @Override
-  public void check(RunDefinition run, Problems problems) {
+  public void check(TrainingPlan run, Problems problems) {
     super.check(run, problems);
     int measuring = run.definition().getRounds() - run.trainingRounds();
     if (measuring == 0) {
@@ -85,7 +87,7 @@ public final class TableDpSgd extends DpSgd {
   }
 
   /** Whether a run may have rounds of validation or calibration. */
-  public static boolean canMeasure(RunDefinition run) {
+  public static boolean canMeasure(TrainingPlan run) {
     return isOf(run.definition())
         && ImportedNetwork.isBuiltIn(run.definition())
         && !run.dataSpec().columns().isEmpty()
@@ -93,33 +95,24 @@ public final class TableDpSgd extends DpSgd {
   }
 
   /** The rounds that follow both the first step and the last mask decision. */
-  public static int maxMeasuringRounds(RunDefinition run) {
+  public static int maxMeasuringRounds(TrainingPlan run) {
     return run.lastRound() - (run.decisions().count() == 0 ? 0 : run.decisions().last());
   }
 
-  static boolean validatesIn(RunDefinition run, int round) {
+  static boolean validatesIn(TrainingPlan run, int round) {
     return run.lastRound() - round < run.definition().getPrivacy().getValidationRounds();
   }
 
-  static boolean calibratesIn(RunDefinition run, int round) {
+  static boolean calibratesIn(TrainingPlan run, int round) {
     return run.lastRound() - round < run.definition().getPrivacy().getCalibrationRounds();
   }
 
   @Override
-  public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
-    return round >= run.trainingRounds() && round <= run.lastRound()
-        ? new UpdateShape(run.shards(), Measurement.VALUES, 0)
-        : super.shape(run, round, mask);
+  public List<Integer> lastLengths(TrainingPlan run) { return Collections.nCopies(run.definition().getRounds() - run.trainingRounds(), Measurement.VALUES);
   }
 
   @Override
-  public int mostValues(RunDefinition run) {
-    return Math.max(
-        run.layout().size(), run.trainingRounds() > run.lastRound() ? 0 : Measurement.VALUES);
-  }
-
-  @Override
-  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+  public ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device) {
     ClientWork training = super.client(run, agentId, data, device);
     return (model, turn) ->
         model.nextRound() < run.trainingRounds()
@@ -128,7 +121,7 @@ public final class TableDpSgd extends DpSgd {
   }
 
   @Override
-  public ServerStep server(RunDefinition run) {
+  public ServerStep server(TrainingPlan run) {
     return new NormalisedSteps(run);
   }
 }

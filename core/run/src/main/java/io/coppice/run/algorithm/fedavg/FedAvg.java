@@ -1,11 +1,12 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
@@ -50,25 +51,18 @@ public final class FedAvg extends NetworkAlgorithm {
   }
 
   /**
-   * An agent counts by the samples of a round, or by all that it has. Initial pruning has one
-   * contributor, so there the weight only has to be plausible.
+   * An agent counts by the samples of a round, or by all that it has. 
    */
   @Override
-  public UpdateLimits limits(RunDefinition run, int round) {
+  public UpdateLimits limits(TrainingPlan run) {
     LocalTraining training = run.definition().getTraining();
     long usual =
         training.getWeights() == UpdateWeights.SAMPLES ? Long.MAX_VALUE : run.samplesPerRound();
-    double path = run.learningRate(round) * training.getLocalSteps();
-    return new UpdateLimits(
-        RunDefinition.isInitialPruning(round)
-            ? run.definition().getInitialPruning().getSamples()
-            : usual,
-        MAX_GRADIENT * path,
-        Double.POSITIVE_INFINITY);
+    return new UpdateLimits(usual, MAX_GRADIENT * training.getLocalSteps(), Double.POSITIVE_INFINITY, true);
   }
 
   @Override
-  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+  public ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device) {
     return new LocalWork(run, agentId, data, device);
   }
 }

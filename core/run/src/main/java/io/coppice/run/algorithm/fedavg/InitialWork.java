@@ -1,12 +1,13 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.schemas.InitialPruning;
@@ -17,7 +18,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Initial pruning: one agent prunes the model on its own data before round 0. */
-record InitialWork(RunDefinition run, String agentId, ClientWork.Turn turn) {
+record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
 
   /** Local rounds of initial pruning between two reports. */
   private static final int REPORT_EVERY = 10;

@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
@@ -9,7 +10,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.schemas.InitialPruning;
@@ -28,7 +29,7 @@ final class LocalWork implements ClientWork {
 
   private static final SecureRandom SECRET = new SecureRandom();
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final String agentId;
   private final AgentData data;
   private final Dataset cached;
@@ -44,7 +45,7 @@ final class LocalWork implements ClientWork {
 
   private List<Network.LayerChoice> choices = List.of();
 
-  LocalWork(RunDefinition run, String agentId, AgentData data, Device device) {
+  LocalWork(TrainingPlan run, String agentId, AgentData data, Device device) {
     this.run = run;
     this.agentId = agentId;
     this.data = data;
@@ -63,7 +64,7 @@ final class LocalWork implements ClientWork {
   }
 
   /** How much an update counts. */
-  static long weight(RunDefinition run, Dataset train) {
+  static long weight(TrainingPlan run, Dataset train) {
     return run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
         ? train.size()
         : run.samplesPerRound();

@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -8,7 +9,7 @@ import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.run.UpdateLimits;
@@ -37,7 +38,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
 
   @Override
   public String name() {
-    return RunDefinition.TABLE_ALGORITHM;
+    return TrainingPlan.TABLE_ALGORITHM;
   }
 
   @Override
@@ -72,7 +73,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   }
 
   @Override
-  public void check(RunDefinition run, Problems problems) {
+  public void check(TrainingPlan run, Problems problems) {
     super.check(run, problems);
     TrainingRun definition = run.definition();
 
@@ -130,12 +131,12 @@ public final class TableFedAvg extends NetworkAlgorithm {
   }
 
   @Override
-  public UpdateLimits limits(RunDefinition run, int round) {
-    return new FedAvg().limits(run, round);
+  public UpdateLimits limits(TrainingPlan run) {
+    return new FedAvg().limits(run);
   }
 
   @Override
-  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+  public ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device) {
     return new TableWork(run, agentId, data, device);
   }
 }

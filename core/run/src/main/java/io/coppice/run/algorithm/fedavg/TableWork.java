@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
@@ -9,7 +10,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationSums;
@@ -24,7 +25,7 @@ final class TableWork implements ClientWork {
 
   private static final SecureRandom SECRET = new SecureRandom();
 
-  private final RunDefinition run;
+  private final TrainingPlan run;
   private final LocalTraining training;
   private final String agentId;
   private final Dataset train;
@@ -36,7 +37,7 @@ final class TableWork implements ClientWork {
   /** The importance since the last upload, for all parameters in layout order. */
   private final float[] importance;
 
-  TableWork(RunDefinition run, String agentId, AgentData data, Device device) {
+  TableWork(TrainingPlan run, String agentId, AgentData data, Device device) {
     this.run = run;
     this.training = run.definition().getTraining();
     this.agentId = agentId;

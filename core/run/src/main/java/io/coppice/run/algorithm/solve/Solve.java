@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.solve;
 
+import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
@@ -22,11 +23,11 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.UpdateLimits;
-import io.coppice.run.UpdateShape;
+import io.coppice.protocol.UpdateShape;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
@@ -103,7 +104,7 @@ public final class Solve extends NetworkAlgorithm {
     return Surgeon.NAME.equals(run.getPruning().getPolicy());
   }
 
-  private static Solver solver(RunDefinition run, int round) {
+  private static Solver solver(TrainingPlan run, int round) {
     LayerStack stack = run.architecture().stack();
     return round < run.lastRound()
         ? new ChannelSurgeon(stack, () -> limit(run))
@@ -111,19 +112,19 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   /** What the cut may leave. */
-  private static NetworkSize limit(RunDefinition run) {
+  private static NetworkSize limit(TrainingPlan run) {
 
     return DeviceBudget.of(run.definition()).isSet()
         ? DeviceBudget.ofNetwork(run.definition())
         : channels(run).defaultLimit();
   }
 
-  private static CuttableChannels channels(RunDefinition run) {
+  private static CuttableChannels channels(TrainingPlan run) {
     return new CuttableChannels(run.architecture().stack());
   }
 
   @Override
-  public void check(RunDefinition defined, Problems problems) {
+  public void check(TrainingPlan defined, Problems problems) {
     TrainingRun run = defined.definition();
     problems.expect(
         !defined.hasDifferentialPrivacy(),
@@ -172,7 +173,7 @@ public final class Solve extends NetworkAlgorithm {
     }
   }
 
-  private static boolean hasOwnMasks(RunDefinition run) {
+  private static boolean hasOwnMasks(TrainingPlan run) {
     PruningPolicy pruning = run.definition().getPruning();
     boolean isScheduled =
         cuts(run.definition())
@@ -182,32 +183,23 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
-    return new UpdateShape(run.shards(), solver(run, round).length(), 0);
-  }
-
-  @Override
-  public int mostValues(RunDefinition run) {
-    return IntStream.rangeClosed(0, run.lastRound())
-        .map(round -> solver(run, round).length())
-        .max()
-        .orElseThrow();
+  public List<Integer> lastLengths(TrainingPlan run) { return IntStream.rangeClosed(0, run.lastRound()).mapToObj(round -> solver(run, round).length()).toList();
   }
 
   /** A large partner has large sums, so none is an outlier. */
   @Override
-  public UpdateLimits limits(RunDefinition run, int round) {
-    return new UpdateLimits(1, Double.POSITIVE_INFINITY, Double.POSITIVE_INFINITY);
+  public UpdateLimits limits(TrainingPlan run) {
+    return new UpdateLimits(1, Double.POSITIVE_INFINITY, Double.POSITIVE_INFINITY, false);
   }
 
   /** A new head means nothing until it is solved. */
   @Override
-  public boolean predictsAfter(RunDefinition run, int round) {
+  public boolean predictsAfter(TrainingPlan run, int round) {
     return round == run.lastRound() || (round < 0 && run.continuesFrom().isPresent());
   }
 
   @Override
-  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+  public ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device) {
     Dataset images = data.train();
     return (model, turn) -> {
       long start = System.nanoTime();
@@ -226,7 +218,7 @@ public final class Solve extends NetworkAlgorithm {
     };
   }
 
-  private static Values rounded(RunDefinition run, double[] sums) {
+  private static Values rounded(TrainingPlan run, double[] sums) {
     if (!Arrays.stream(sums).allMatch(sum -> Math.abs(sum) <= SumAlgorithm.LARGEST_VALUE * UNIT)) {
       throw new RefusedException(
           AbsenceReason.DATA,
@@ -238,7 +230,7 @@ public final class Solve extends NetworkAlgorithm {
 
   /** Impossible sums change nothing. An exception would stop every reader of the run for good. */
   @Override
-  public ServerStep server(RunDefinition run) {
+  public ServerStep server(TrainingPlan run) {
     return (round, total, mask, before) -> {
       double[] sums = numbers(total.longs());
       try {
@@ -258,7 +250,7 @@ public final class Solve extends NetworkAlgorithm {
 
   @Override
   public Optional<NoveltyDetector> noveltyDetector(
-      RunDefinition run, TrainedModel model, long[] sum) {
+      TrainingPlan run, TrainedModel model, long[] sum) {
     if (model.round() != run.lastRound()) {
       return Optional.empty();
     }
@@ -272,7 +264,7 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public List<Diagnostic> remarks(RunDefinition run, TrainedModel model) {
+  public List<Diagnostic> remarks(TrainingPlan run, TrainedModel model) {
     List<Diagnostic> remarks = new ArrayList<>();
     LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
     if (model.round() >= 0 && ImportedNetwork.isInitial(run, head.weight(), model.parameters())) {

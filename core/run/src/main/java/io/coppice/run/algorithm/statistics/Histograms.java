@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.statistics;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
@@ -9,10 +10,10 @@ import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
-import io.coppice.run.RunDefinition;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -55,19 +56,19 @@ public final class Histograms extends SumAlgorithm {
   }
 
   @Override
-  public boolean precedes(RunDefinition run, String training) {
+  public boolean precedes(TrainingPlan run, String training) {
     return run.id().replaceFirst("-\\d+$", "").equals(idBefore(training));
   }
 
   @Override
-  public double muSquaredOfTraining(RunDefinition run) {
+  public double muSquaredOfTraining(TrainingPlan run) {
     return run.preparesNoiselessTraining()
         ? 0
         : ofTraining(GaussianAccountant.muSquared(run.definition()));
   }
 
   @Override
-  public Optional<DataSpec> preprocessing(RunDefinition run, RunModel last) {
+  public Optional<DataSpec> preprocessing(TrainingPlan run, RunModel last) {
     return Optional.of(read(run, totals(run, last)).proposal().spec());
   }
 
@@ -88,7 +89,7 @@ public final class Histograms extends SumAlgorithm {
   }
 
   @Override
-  public void check(RunDefinition run, Problems problems) {
+  public void check(TrainingPlan run, Problems problems) {
     super.check(run, problems);
     int columns = run.dataSpec().columns().size();
     problems.expect(
@@ -100,7 +101,7 @@ public final class Histograms extends SumAlgorithm {
   }
 
   @Override
-  public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+  public AgentData prepare(TrainingPlan run, AgentData data, IntConsumer checkPeople) {
     TableHistograms histograms = histograms(run.definition());
     Dataset rows =
         run.isPrivate()
@@ -110,12 +111,12 @@ public final class Histograms extends SumAlgorithm {
   }
 
   @Override
-  public long[] sum(RunDefinition run, Dataset data, List<long[]> earlier) {
+  public long[] sum(TrainingPlan run, Dataset data, List<long[]> earlier) {
     return histograms(run.definition()).ofRows(data);
   }
 
   @Override
-  protected Function<Dataset, long[]> sumOfUnit(RunDefinition run, List<long[]> earlier) {
+  protected Function<Dataset, long[]> sumOfUnit(TrainingPlan run, List<long[]> earlier) {
     return histograms(run.definition())::ofPerson;
   }
 
@@ -123,14 +124,14 @@ public final class Histograms extends SumAlgorithm {
    * Without noise in training, machines get no protection. A few of them would drown in the noise.
    */
   @Override
-  protected int[][] units(RunDefinition run, Dataset data) {
+  protected int[][] units(TrainingPlan run, Dataset data) {
     return run.preparesNoiselessTraining() && data.grouping().describesNoPeople()
         ? data.groupedBy(row -> row)
         : super.units(run, data);
   }
 
   @Override
-  public String describe(RunDefinition run, List<long[]> totals) {
+  public String describe(TrainingPlan run, List<long[]> totals) {
     TableHistograms.Result found = read(run, totals);
     return "The histograms count %s. %s"
         .formatted(
@@ -140,14 +141,14 @@ public final class Histograms extends SumAlgorithm {
   }
 
   /** How many were counted, such as {@code about 1,200 people}. */
-  public static String size(RunDefinition run, TableHistograms.Result found) {
+  public static String size(TrainingPlan run, TableHistograms.Result found) {
     return run.isPrivate()
         ? "about %s people".formatted(Figures.count(found.people()))
         : Figures.count(found.rows(), "row");
   }
 
   /** The result of a run, from the total of its round. */
-  public static TableHistograms.Result read(RunDefinition run, List<long[]> totals) {
+  public static TableHistograms.Result read(TrainingPlan run, List<long[]> totals) {
     if (!run.isPrivate()) {
       return histograms(run.definition()).read(totals.getFirst(), 0, 0);
     }

@@ -1,9 +1,10 @@
 package io.coppice.run.policy.example;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.common.random.SplitMix64;
-import io.coppice.engine.model.Mask;
-import io.coppice.engine.model.RandomMask;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
@@ -45,12 +46,12 @@ public final class RandomSparse implements MaskPolicy {
   }
 
   @Override
-  public Mask initialMask(RunDefinition run, float[] parameters) {
+  public Mask initialMask(TrainingPlan run, float[] parameters) {
     return draw(run, RunDefinition.INITIAL_PRUNING_ROUND);
   }
 
   @Override
-  public Decider begin(RunDefinition run) {
+  public Decider begin(TrainingPlan run) {
     return RandomSparse::decide;
   }
 
@@ -59,7 +60,7 @@ public final class RandomSparse implements MaskPolicy {
   }
 
   /** Depends only on the definition and the round, so a replay of the log draws the same mask. */
-  private static Mask draw(RunDefinition run, int round) {
+  private static Mask draw(TrainingPlan run, int round) {
     return RandomMask.of(
         run.layout(),
         run.definition().getPruning().getTargetDensity(),

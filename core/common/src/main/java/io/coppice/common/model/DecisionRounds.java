@@ -1,0 +1,67 @@
+package io.coppice.common.model;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+/**
+ * The rounds after which a mask is decided, at regular distances.
+ *
+ * @param first at least 0
+ * @param every rounds from one to the next, at least 1
+ * @param last no later round is one. If below {@code first}, there is none
+ */
+public record DecisionRounds(int first, int every, int last) {
+
+  /** The most SGD steps in a local round of initial pruning. */
+public static final int INITIAL_STEPS = 10;
+
+/** No round at all. */
+  public static final DecisionRounds NONE = new DecisionRounds(0, 1, -1);
+
+  /**
+   * @throws IllegalArgumentException if {@code first} is negative, or {@code every} is below 1
+   */
+  public DecisionRounds {
+    checkArgument(
+        first >= 0 && every >= 1,
+        "Masks are decided from round 0 on, at least 1 round apart, not from round %d on and"
+            + " %d apart.",
+        first,
+        every);
+  }
+
+  /** Whether the mask is decided after the aggregate of this round. */
+  public boolean contains(int round) {
+    return round >= first && round <= last && (round - first) % every == 0;
+  }
+
+  /** Returns the number of mask decisions; 0 if {@code last} is below {@code first}. */
+  public int count() {
+    return last < first ? 0 : (last - first) / every + 1;
+  }
+
+  /**
+   * The rounds of adaptive pruning (PruneFL). The authors' code only decides in rounds that it
+   * evaluates. So if the interval is not a multiple of the evaluation interval, the distance
+   * between decisions is their least common multiple.
+   *
+   * @param evaluateEvery rounds between two evaluations, at least 1
+   * @param reconfigureEvery rounds between two mask decisions, at least 1
+   * @param last the last round of the run
+   * @throws IllegalArgumentException if an interval is below 1
+   */
+  public static DecisionRounds adaptive(int evaluateEvery, int reconfigureEvery, int last) {
+    checkArgument(
+        evaluateEvery >= 1 && reconfigureEvery >= 1,
+        "Intervals must be at least 1 round, not %d.",
+        Math.min(evaluateEvery, reconfigureEvery));
+    long first = (long) Math.ceilDiv(reconfigureEvery, evaluateEvery) * evaluateEvery;
+    long every = (long) reconfigureEvery / gcd(reconfigureEvery, evaluateEvery) * evaluateEvery;
+    // No run is long enough for a longer interval to matter.
+    return new DecisionRounds(
+        (int) Math.min(first, Integer.MAX_VALUE), (int) Math.min(every, Integer.MAX_VALUE), last);
+  }
+
+  private static int gcd(int a, int b) {
+    return b == 0 ? a : gcd(b, a % b);
+  }
+}

@@ -1,5 +1,0 @@
-/**
- * Sums of vectors. Open runs use weighted floats, and secure aggregation uses whole numbers that
- * wrap.
- */
-package io.coppice.engine.aggregation;

@@ -1,2 +1,0 @@
-/** Number formats for vectors in the log. Smaller ones trade precision for traffic. */
-package io.coppice.engine.encoding;

@@ -1,2 +1,0 @@
-/** A model as one flat vector. Layout, mask and shards say what its positions mean. */
-package io.coppice.engine.model;

@@ -1,0 +1,38 @@
+package io.coppice.protocol;
+
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.RejectReason;
+import java.util.Locale;
+import java.util.Optional;
+
+/**
+ * Why a record cannot be used.
+ *
+ * @param field the field that is wrong; empty for the record as a whole
+ * @param detail one sentence: what was found, and what was expected
+ */
+public record Fault(RejectReason reason, String field, String detail) {
+
+  public Fault(RejectReason reason, String detail) {
+    this(reason, "", detail);
+  }
+
+  public static Fault of(RejectReason reason, String detail, Object... arguments) {
+    return new Fault(reason, String.format(Locale.ROOT, detail, arguments));
+  }
+
+  /** Like {@link #of}, for checks that return an optional fault. */
+  public static Optional<Fault> fault(RejectReason reason, String detail, Object... arguments) {
+    return Optional.of(of(reason, detail, arguments));
+  }
+
+  public static Optional<Fault> inField(
+      String field, RejectReason reason, String detail, Object... arguments) {
+    return Optional.of(new Fault(reason, field, String.format(Locale.ROOT, detail, arguments)));
+  }
+
+  /** Like {@link LogKeys#nameFault}. */
+  public static Optional<Fault> ofName(String what, String id) {
+    return LogKeys.nameFault(what, id).map(detail -> new Fault(RejectReason.MALFORMED, detail));
+  }
+}

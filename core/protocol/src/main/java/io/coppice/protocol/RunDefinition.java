@@ -1,0 +1,536 @@
+package io.coppice.protocol;
+
+import io.coppice.schemas.UpdateRules;
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Shards;
+import io.coppice.common.model.DecisionRounds;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.CostCoefficients;
+import io.coppice.schemas.CostProfile;
+import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.Digests;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ImportanceRounds;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LongSums;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Privacy;
+import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.TrustedKey;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * A run's definition, and what follows from it for the log: who takes part, and which masks and vectors each round has. It needs neither the run's algorithm nor its network. Immutable.
+ */
+public class RunDefinition {
+
+  public static final int INITIAL_PRUNING_ROUND = -1;
+
+  /** A run that expects this many agents is {@linkplain #isLarge large}. */
+  public static final int LARGE_AGENTS = 50;
+
+  /** Agents plan to be done after this share of a deadline. The rest is for surprises. */
+  public static final double WORKING_SHARE = 0.75;
+
+  /** Brokers' clocks may differ by this much when a position is looked up by time. */
+  public static final long CLOCK_SLACK_MILLIS = 60_000;
+
+  private static final long MAX_WRITING_MILLIS = 3_600_000;
+
+  /** A mask has one bit per weight and must fit into one record. */
+  public static final long MAX_PARAMETERS = 8L * Topic.MAX_RECORD_BYTES;
+
+  /** What a record has beside its mask or values, at most. */
+  private static final long ENVELOPE_BYTES = 64 << 10;
+
+  /**
+   * The largest blinded sum in 16 bits, in learning rates: 32 agents with the usual range. So no
+   * operator can make the unit so coarse that only the values of unusual people remain.
+   */
+  private static final double WIDEST_INT16_SUM = 512;
+
+  /** The policy under which the mask never changes. */
+  public static final String NO_PRUNING = "none";
+
+  private final TrainingRun definition;
+private final long since;
+private final ParameterLayout layout;
+
+/** Null until first needed. */
+private volatile ByteBuffer digest;
+
+protected RunDefinition(TrainingRun run, long since, ParameterLayout layout) {
+    checkArgument(
+        layout.size() <= MAX_PARAMETERS,
+        "The network has %d parameters; it must have at most %d, so that its masks fit a"
+            + " record.",
+        layout.size(),
+        MAX_PARAMETERS);
+
+    int costs = run.getCost().getComputationSecondsPerWeight().size();
+    checkArgument(
+        costs == layout.prunable().size(),
+        "The costs are for %d layers, not %d.",
+        costs,
+        layout.prunable().size());
+    this.definition = run;
+this.since = since;
+this.layout = layout;
+}
+
+/**
+ * Reads a definition with the lengths and limits that it states.
+ *
+ * @param since as in {@link #since}
+ * @throws IllegalArgumentException if it states none, or its tensors are malformed or do not fit the cost model
+ */
+public static RunDefinition stated(TrainingRun run, long since) {
+checkArgument(run.getUpdates() != null, "The definition does not state the lengths and limits of its updates.");
+return new RunDefinition(run, since, LogTensors.layout(run.getUpdates().getTensors()));
+}
+
+/** The record in the topic {@code runs}. Do not change it. */
+public TrainingRun definition() { return definition; }
+
+/** The record's timestamp in milliseconds. All other records of the run are newer, except initial weights. */
+public long since() { return since; }
+
+/** The tensors of the state that the run computes, usually a network's parameters. */
+public ParameterLayout layout() { return layout; }
+
+/** The lengths and limits of updates. All other methods take them from here. */
+public UpdateRules updateRules() { return definition.getUpdates(); }
+
+  /** The {@link ContentDigest} of the definition, which every update names. */
+  public ByteBuffer digestBytes() {
+    if (digest == null) { digest = ContentDigest.of(definition); }
+return digest.duplicate();
+  }
+
+  
+  @Override
+  public final boolean equals(Object other) {
+    return other instanceof RunDefinition run
+        && since == run.since
+        && definition.equals(run.definition);
+  }
+
+  @Override
+  public final int hashCode() {
+    return definition.hashCode();
+  }
+
+  /**
+   * How many values an update of a round has.
+   *
+   * @param mask the round's mask; its bitmaps are not read
+   */
+  public UpdateShape shape(int round, MaskPublished mask) {
+    List<Integer> last = updateRules().getLastLengths();
+long index = (long) round - definition.getRounds() + last.size();
+int delta = index >= 0 && index < last.size() ? last.get((int) index) : mask.getActiveParameters();
+return new UpdateShape(shards(), delta, uploadValues(round));
+  }
+
+  /** The most values that a vector of an update has. */
+  public int mostValues() {
+    List<Integer> last = updateRules().getLastLengths();
+int ofModel = last.size() < definition.getRounds() ? layout.size() : 0;
+return last.stream().reduce(Math.max(ofModel, uploadValues(decisions().first())), Math::max);
+  }
+
+  /** The length of a round's upload: any importance, followed by any validation sums. */
+  public int uploadValues(int round) {
+    return (uploadsImportanceIn(round) ? layout.size() : 0) + updateRules().getValidationValues();
+  }
+
+  /** The most that an update may count in a round's mean. Initial pruning counts by its samples. */
+public long maxWeight(int round) {
+return isInitialPruning(round) && definition.getInitialPruning() != null ? definition.getInitialPruning().getSamples() : Objects.requireNonNullElse(updateRules().getMaxWeight(), Long.MAX_VALUE);
+}
+
+/** The Euclidean norm up to which a round's delta is never an outlier; may be infinite. */
+public double harmlessNorm(int round) { return normIn(round, updateRules().getHarmlessNorm()); }
+
+/** The largest Euclidean norm that one privacy unit adds to a round's sum; infinite without a limit. */
+public double sensitivity(int round) { return normIn(round, updateRules().getSensitivity()); }
+
+private double normIn(int round, Double norm) {
+if (norm == null) { return Double.POSITIVE_INFINITY; }
+return updateRules().getPerLearningRate() ? norm * learningRate(round) : norm;
+}
+
+  /** The digest that people compare, in hexadecimal digits. */
+  public String digest() {
+    return Digests.hex(digestBytes());
+  }
+
+  /** Whether aggregates are exact sums ({@link Values.Sum}) instead of means. */
+  public boolean hasExactSums() {
+    return hasExactSums(definition);
+  }
+
+  /** Like {@link #hasExactSums()}, for a definition that may be incomplete. */
+  public static boolean hasExactSums(TrainingRun run) {
+    return run.getEncoding().getAggregate() == TensorEncoding.INT64;
+  }
+
+  /**
+   * Whether a round asks one agent alone, which also proposes the next mask. Each opening of such a
+   * round forgets the earlier attempts.
+   */
+  public static boolean isInitialPruning(int round) {
+    return round == INITIAL_PRUNING_ROUND;
+  }
+
+  /** Milliseconds from the opening of a round to its deadline. */
+  public static long deadlineMillis(TrainingRun run, int round) {
+    return isInitialPruning(round) && run.getInitialPruning() != null
+        ? run.getInitialPruning().getDeadlineMillis()
+        : run.getParticipation().getDeadlineMillis();
+  }
+
+  public String id() {
+    return definition.getRunId();
+  }
+
+  /** The earliest timestamp that a record of the run can have, even if brokers' clocks differ. */
+  public long searchedSince() {
+    // Initial weights are written before the definition, which may take a while.
+    long writing =
+        definition.getModel() == null ? 0 : since - definition.getCreatedAt().toEpochMilli();
+    return since - Math.clamp(writing, 0, MAX_WRITING_MILLIS) - CLOCK_SLACK_MILLIS;
+  }
+
+  /** The key that the definition names for an agent, if it does. */
+  public Optional<ByteBuffer> trustedKey(String agentId) {
+    return trusted(agentId).map(TrustedKey::getPublicKey);
+  }
+
+  /** What the definition says about an agent. Its list is sorted, and may have thousands. */
+  public Optional<TrustedKey> trusted(String agentId) {
+    List<TrustedKey> keys = Objects.requireNonNullElse(definition.getTrustedKeys(), List.of());
+    for (int low = 0, high = keys.size(); low < high; ) {
+      int middle = (low + high) >>> 1;
+      int order = keys.get(middle).getAgentId().compareTo(agentId);
+      if (order == 0) {
+        return Optional.of(keys.get(middle));
+      } else if (order < 0) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Whether agents blind their updates, so that nobody can read a single one. */
+  public boolean isPrivate() {
+    return definition.getPrivacy() != null;
+  }
+
+  /** Whether this is a private run in which no round closes without any one of its partners. */
+  public boolean needsAllPartners() {
+    return isPrivate() && definition.getPrivacy().getQuorum() >= partners().size();
+  }
+
+  /** Whether noise protects single records: differential privacy. */
+  public boolean hasDifferentialPrivacy() {
+    return hasDifferentialPrivacy(definition);
+  }
+
+  /** Whether a definition has {@code privacy.epsilon}. */
+  public static boolean hasDifferentialPrivacy(TrainingRun run) {
+    return run.getPrivacy() != null && run.getPrivacy().getEpsilon() != null;
+  }
+
+  /** The round of another run that this one continues from, if any. */
+  public Optional<EarlierRound> continuesFrom() {
+    return Optional.ofNullable(definition.getModel()).map(ModelDefinition::getFrom);
+  }
+
+  /**
+   * The ids of this run and of those that it follows from, newest first, as far as {@code all} tell
+   * them.
+   */
+  public List<String> lineage(List<? extends RunDefinition> all) {
+    Map<String, String> earlier = new HashMap<>();
+    all.forEach(run -> run.continuesFrom().ifPresent(from -> earlier.put(run.id(), from.getRun())));
+    return Stream.iterate(id(), Objects::nonNull, earlier::remove).toList();
+  }
+
+  /** The partners that unblind a private run, in ascending order; none in an open run. */
+  public List<String> keepers() {
+    return isPrivate() ? definition.getPrivacy().getKeepers() : List.of();
+  }
+
+  /** The keepers that unblind a round, in ascending order. */
+  public List<String> keepers(RoundOpened round) {
+    return keepers().stream().filter(one -> !round.getAbsentKeepers().contains(one)).toList();
+  }
+
+  /** How long a quorum waits for the other partners; empty if it waits forever. */
+  public Optional<Duration> patience() {
+    return Optional.ofNullable(definition.getPrivacy())
+        .map(Privacy::getPatienceMillis)
+        .map(Duration::ofMillis);
+  }
+
+  /**
+   * The fewest keepers in a round. A partner without a keeper relies on all the others, so keepers
+   * may be absent only if every partner has one.
+   */
+  public int leastKeepers() {
+    return patience().isPresent() && keepers().size() == partners().size()
+        ? definition.getPrivacy().getQuorum()
+        : keepers().size();
+  }
+
+  /** Whether rounds may do without some of the keepers. */
+  public boolean mayLackKeepers() {
+    return leastKeepers() < keepers().size();
+  }
+
+  /** The partners of a private run; none in an open run. */
+  public Set<Partner> partners() {
+    return isPrivate() ? Set.copyOf(definition.getPrivacy().getPartners()) : Set.of();
+  }
+
+  /** The key of a partner of a private run. */
+  public Optional<ByteBuffer> partnerKey(String partner) {
+    return definition.getPrivacy().getPartners().stream()
+        .filter(known -> known.getName().equals(partner))
+        .map(Partner::getPublicKey)
+        .findFirst();
+  }
+
+  /** The partners that these agents of a private run belong to. */
+  public Set<String> partnersOf(Collection<String> agentIds) {
+    return agentIds.stream()
+        .flatMap(id -> trusted(id).stream())
+        .map(TrustedKey::getPartner)
+        .collect(Collectors.toSet());
+  }
+
+  /** The partners that have none of these agents, in ascending order. */
+  public List<String> partnersWithout(Collection<String> agentIds) {
+    Set<String> present = partnersOf(agentIds);
+    return partners().stream()
+        .map(Partner::getName)
+        .filter(name -> !present.contains(name))
+        .sorted()
+        .toList();
+  }
+
+  /** The encoding of updates. */
+  public TensorEncoding encoding(ShardKind kind) {
+    if (kind != ShardKind.DELTA) {
+      return definition.getEncoding().getImportance();
+    }
+    if (definition.getEncoding().getBits() == 0) {
+      return definition.getEncoding().getDelta();
+    }
+    if (!isPrivate()) {
+      return aggregateEncoding(kind);
+    }
+    double rates = definition.getPrivacy().getRange() / definition.getTraining().getLearningRate();
+    return rates * definition.getTrustedKeys().size() <= WIDEST_INT16_SUM
+        ? TensorEncoding.INT16
+        : TensorEncoding.INT32;
+  }
+
+  /** The encoding of aggregates. */
+  public TensorEncoding aggregateEncoding(ShardKind kind) {
+    TensorEncoding ofRounds =
+        definition.getEncoding().getBits() == 8
+            ? TensorEncoding.INT8
+            : definition.getEncoding().getAggregate();
+    return LogTensors.aggregateEncoding(ofRounds, kind);
+  }
+
+  public Shards shards() {
+    return new Shards(definition.getShardValues());
+  }
+
+  /** Whether the run expects so many agents that the costs per agent matter most. */
+  public boolean isLarge() {
+    Participation agents = definition.getParticipation();
+    int asked = Objects.requireNonNullElse(agents.getParticipants(), 0);
+    return Math.max(asked, agents.getExpectedAgents()) >= LARGE_AGENTS;
+  }
+
+  /**
+   * Whether agents read a ledger and aggregates without lists of agents. Private runs never do,
+   * because their agents check the keepers and the contributors.
+   */
+  public boolean hasShortLedger() {
+    return isLarge() && !isPrivate();
+  }
+
+  /** The topic that has the run's whole ledger. Agents always read {@link Topic#ROUNDS}. */
+  public Topic ledger() {
+    return hasShortLedger() ? Topic.ROSTERS : Topic.ROUNDS;
+  }
+
+  /** Where a shard is in a topic by shard with so many partitions. */
+  public int partitionOf(int shard, int partitions) {
+    return LogKeys.shardPartition(id(), shard, partitions);
+  }
+
+  /** Bytes of the run's largest record, at most: a mask, a shard, or the definition's network. */
+  public long largestRecord() {
+    long mask = layout.prunable().stream().mapToLong(layer -> Math.ceilDiv(layer.size(), 8L)).sum();
+    long shard =
+        (long) definition.getShardValues()
+            * (isPrivate() || hasExactSums() ? Long.BYTES : Float.BYTES);
+    boolean hasGraph = definition.getModel() != null && definition.getModel().getOnnx() != null;
+    long graph = hasGraph ? definition.getModel().getOnnx().remaining() : 0;
+    return Math.max(mask, Math.max(shard, graph)) + ENVELOPE_BYTES;
+  }
+
+  /** Values that the server's optimiser remembers of each parameter. */
+  public int momentsPerParameter() {
+    return switch (definition.getTraining().getServerOptimiser()) {
+      case PLAIN -> 0;
+      case ADAM -> 2;
+    };
+  }
+
+  /**
+   * Values in a checkpoint: the parameters, then the moments of the server's optimiser. It takes
+   * its first step in round 0.
+   *
+   * @param round starts from the checkpoint
+   */
+  public int checkpointValues(int round) {
+    int remembered = layout.size() * momentsPerParameter() + (skipsLongSums() ? 1 : 0);
+    return layout.size() + (round > 0 ? remembered : 0);
+  }
+
+  /**
+   * Whether a far too long aggregate changes nothing. Checkpoints then end with the usual length.
+   */
+  public boolean skipsLongSums() {
+    return definition.getTraining().getLongSums() != LongSums.TAKE && !hasExactSums();
+  }
+
+  /** {@link #INITIAL_PRUNING_ROUND} or 0. */
+  public int firstRound() {
+    return definition.getInitialPruning() == null ? 0 : INITIAL_PRUNING_ROUND;
+  }
+
+  public int lastRound() {
+    return definition.getRounds() - 1;
+  }
+
+  /** The rounds after which the policy decides the mask. */
+  public DecisionRounds decisions() {
+    DecisionSchedule schedule = definition.getPruning().getDecisions();
+    if (schedule != null) {
+      return new DecisionRounds(schedule.getFirst(), schedule.getEvery(), schedule.getLast());
+    }
+    return prunesNothing()
+        ? DecisionRounds.NONE
+        : DecisionRounds.adaptive(
+            definition.getEvaluation().getEvery(),
+            definition.getPruning().getReconfigureEvery(),
+            lastRound());
+  }
+
+  /** What agents upload in the rounds after which the mask is decided. */
+  public DecisionUpload upload() {
+    DecisionSchedule schedule = definition.getPruning().getDecisions();
+    if (schedule != null) {
+      return schedule.getUpload();
+    }
+    return prunesNothing() ? DecisionUpload.NOTHING : DecisionUpload.IMPORTANCE;
+  }
+
+  /** Whether a mask is published after a round, by the policy or by initial pruning. */
+  public boolean newMaskAfter(int round) {
+    return round == INITIAL_PRUNING_ROUND || decisions().contains(round);
+  }
+
+  /** The version of the mask in a round, or after the last one. */
+  public int maskVersionIn(int round) {
+    int initial = definition.getInitialPruning() != null && round > INITIAL_PRUNING_ROUND ? 1 : 0;
+    DecisionRounds decisions = decisions();
+    int until = Math.min(round - 1, decisions.last());
+    return until < decisions.first()
+        ? initial
+        : initial + (until - decisions.first()) / decisions.every() + 1;
+  }
+
+  /** Whether the updates of a round have an upload beside their delta. */
+  public boolean uploadsIn(int round) {
+    return uploadValues(round) > 0;
+  }
+
+  /** Whether agents upload importance for a mask decision after this round. */
+  public boolean uploadsImportanceIn(int round) {
+    return upload() != DecisionUpload.NOTHING && decisions().contains(round);
+  }
+
+  /** Whether the policy is {@link #NO_PRUNING}. */
+  public boolean prunesNothing() {
+    return definition.getPruning().getPolicy().equals(NO_PRUNING);
+  }
+
+  /**
+   * Masks are decided with this quantile of the agents' measured costs, in (0, 1]. Empty if the
+   * definition's own cost model is used.
+   */
+  public OptionalDouble fleetQuantile() {
+    Double quantile = definition.getCost().getFleetQuantile();
+    return quantile == null ? OptionalDouble.empty() : OptionalDouble.of(quantile);
+  }
+
+  /**
+   * Whether an agent gets through all local rounds of initial pruning before its deadline.
+   *
+   * @param roundSeconds what the local steps of a usual round take on its device
+   */
+  public boolean prunesInTime(double roundSeconds) {
+    InitialPruning stage = definition.getInitialPruning();
+    double steps = (double) stage.getMaxRounds() * DecisionRounds.INITIAL_STEPS;
+    double seconds = roundSeconds * steps / definition.getTraining().getLocalSteps();
+    return seconds <= WORKING_SHARE * stage.getDeadlineMillis() / 1e3;
+  }
+
+  /**
+   * The agents' step size in a round.
+   */
+  public double learningRate(int round) {
+    double schedule =
+        updateRules().getCoolsDown() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
+    return schedule
+        * definition.getTraining().getLearningRate()
+        * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));
+  }
+}

@@ -1,0 +1,20 @@
+package io.coppice.protocol;
+
+import io.coppice.common.model.Shards;
+
+/**
+ * Number of values in an update, and how they are cut into shards.
+ *
+ * @param deltaValues length of the vector that all readers apply, such as the active parameters
+ * @param importanceValues length of the upload for a mask decision; 0 if the round needs none
+ */
+public record UpdateShape(Shards shards, int deltaValues, int importanceValues) {
+
+  public int deltaShards() {
+    return shards.count(deltaValues);
+  }
+
+  public int importanceShards() {
+    return shards.count(importanceValues);
+  }
+}

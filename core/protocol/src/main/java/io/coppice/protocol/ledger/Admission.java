@@ -1,0 +1,284 @@
+package io.coppice.protocol.ledger;
+
+import static io.coppice.protocol.Fault.fault;
+
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.privacy.Blinder;
+import io.coppice.schemas.Basis;
+import io.coppice.schemas.Blinding;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LayerMask;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.ShardDigest;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.UpdateChecked;
+import io.coppice.schemas.UpdateSubmitted;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Rules for admitting an update. The submission must fit the run, the mask and the agent's
+ * declaration. Every partition must have found exactly the submitted shards.
+ */
+public final class Admission {
+
+  private final RunDefinition run;
+  private final MaskPublished mask;
+  private final int round;
+  private final UpdateShape shape;
+
+  /**
+   * @param mask the round's mask; its bitmaps are not read
+   * @param round -1 for initial pruning
+   */
+  public Admission(RunDefinition run, MaskPublished mask, int round) {
+    this.run = run;
+    this.mask = mask;
+    this.round = round;
+    this.shape = run.shape(round, mask);
+  }
+
+  /**
+   * Checks a submission alone, without signature, round and sender.
+   *
+   * @param maxWeight the largest weight that the agent has declared ({@code
+   *     AgentAccepted.maxWeight})
+   * @return the first fault
+   */
+  public Optional<Fault> statement(UpdateSubmitted submission, long maxWeight) {
+    if (submission.getMaskVersion() != mask.getVersion()) {
+      return fault(
+          RejectReason.WRONG_MASK,
+          "The round has mask %d, not %d.",
+          mask.getVersion(),
+          submission.getMaskVersion());
+    }
+    return weight(submission, maxWeight)
+        .or(() -> blinding(submission))
+        .or(() -> basis(submission))
+        .or(() -> shards(submission.getShards()))
+        .or(() -> proposedMask(submission.getProposedMask()));
+  }
+
+  /**
+   * The algorithm limits the weight, and so does what the agent said when it joined. In a private
+   * run all updates weigh the same, because a weight would reveal how much data the agent has.
+   */
+  private Optional<Fault> weight(UpdateSubmitted submission, long maxWeight) {
+    long weight = submission.getWeight();
+    long limit = run.maxWeight(round);
+    if (run.isPrivate()) {
+      // The declared maxWeight is ignored, because an agent may change it during the unblinding.
+      long due = run.keepers().contains(submission.getAgentId()) ? 1 : limit;
+      return weight == due
+          ? Optional.empty()
+          : fault(
+              RejectReason.BAD_WEIGHT,
+              "In a private run the weight must be %d, not %d.",
+              due,
+              weight);
+    }
+    long most = RunDefinition.isInitialPruning(round) ? limit : Math.min(maxWeight, limit);
+    return weight >= 1 && weight <= most
+        ? Optional.empty()
+        : fault(
+            RejectReason.BAD_WEIGHT,
+            "The agent may claim a weight of 1 to %d, not %d.",
+            most,
+            weight);
+  }
+
+  /** Checks what keepers need to unblind the sum. Their own updates do not have it. */
+  private Optional<Fault> blinding(UpdateSubmitted submission) {
+    Blinding blinding = submission.getBlinding();
+    boolean expected = run.isPrivate() && !run.keepers().contains(submission.getAgentId());
+    if ((blinding != null) != expected) {
+      return fault(
+          RejectReason.MALFORMED,
+          expected
+              ? "The run is private, but the update is not blinded."
+              : "The update is blinded, but the run does not ask for it.");
+    }
+    boolean complete =
+        blinding == null
+            || (blinding.getStart().remaining() == ContentDigest.BYTES
+                && blinding.getEncapsulations().size() == run.keepers().size()
+                && blinding.getEncapsulations().stream().allMatch(this::isEncapsulation));
+    return complete
+        ? Optional.empty()
+        : fault(
+            RejectReason.MALFORMED,
+            "The update must have an encapsulated secret for each of the %d keepers.",
+            run.keepers().size());
+  }
+
+  /** Whether the bytes can be a key encapsulation, which is empty for an absent keeper. */
+  private boolean isEncapsulation(ByteBuffer bytes) {
+    return Blinder.isEncapsulation(bytes) || (run.mayLackKeepers() && !bytes.hasRemaining());
+  }
+
+  /** Agents must sign what they trained from. Keepers sign the list of contributors instead. */
+  private Optional<Fault> basis(UpdateSubmitted submission) {
+    Basis basis = submission.getBasis();
+    if (basis == null) {
+      return run.keepers().contains(submission.getAgentId())
+          ? Optional.empty()
+          : fault(RejectReason.MALFORMED, "The update does not say what it was trained from.");
+    }
+    boolean isComplete =
+        basis.getFirstRound() <= round
+            && basis.getDeltas().hasRemaining() == (basis.getFirstRound() < round);
+    return isComplete
+        ? Optional.empty()
+        : fault(
+            RejectReason.MALFORMED,
+            "An update after round %d must name the deltas of the round before.",
+            basis.getFirstRound());
+  }
+
+  /**
+   * Compares what an agent has signed with what it must have trained from. The digest of the last
+   * round's deltas is compared later.
+   *
+   * @param closed digest of the last closed round; empty in the first round
+   * @return the first part that differs
+   */
+  public Optional<Fault> start(Basis basis, ByteBuffer closed) {
+    String other =
+        !basis.getDefinition().equals(run.digestBytes())
+            ? "another definition of the run"
+            : !basis.getClosed().equals(closed)
+                ? "other rounds before it"
+                : !basis.getMask().equals(mask.getDigest()) ? "another mask" : null;
+    return other == null
+        ? Optional.empty()
+        : fault(RejectReason.OTHER_START, "The agent has signed %s.", other);
+  }
+
+  private Optional<Fault> shards(List<ShardDigest> shards) {
+    int expected = shape.deltaShards() + shape.importanceShards();
+    if (shards.size() != expected) {
+      return fault(
+          RejectReason.WRONG_SHAPE,
+          "The update has %d shards, but %d of delta and %d of importance are expected.",
+          shards.size(),
+          shape.deltaShards(),
+          shape.importanceShards());
+    }
+    for (int i = 0; i < expected; i++) {
+      boolean delta = i < shape.deltaShards();
+      ShardKind kind = delta ? ShardKind.DELTA : ShardKind.IMPORTANCE;
+      int index = delta ? i : i - shape.deltaShards();
+      int values =
+          shape.shards().length(delta ? shape.deltaValues() : shape.importanceValues(), index);
+      ShardDigest shard = shards.get(i);
+      if (shard.getKind() != kind || shard.getShard() != index || shard.getValueCount() != values) {
+        return fault(
+            RejectReason.WRONG_SHAPE,
+            "Entry %d is %s shard %d with %d values; it must be %s shard %d with %d values.",
+            i,
+            shard.getKind(),
+            shard.getShard(),
+            shard.getValueCount(),
+            kind,
+            index,
+            values);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<Fault> proposedMask(List<LayerMask> proposed) {
+    if ((proposed != null) != (round < 0)) {
+      return fault(
+          RejectReason.MALFORMED,
+          "An update must propose a mask in initial pruning, and only there.");
+    }
+    if (proposed == null) {
+      return Optional.empty();
+    }
+    try {
+      LogTensors.fromLog(run.layout(), proposed);
+      return Optional.empty();
+    } catch (IllegalArgumentException e) {
+      return fault(RejectReason.MALFORMED, "The proposed mask does not fit: %s", e.getMessage());
+    }
+  }
+
+  /**
+   * Compares the submission with the check of one partition.
+   *
+   * @param check the check of one partition of {@code updates}
+   * @param partitions number of partitions of {@code updates}
+   */
+  public Optional<Fault> disagreement(
+      UpdateSubmitted submission, UpdateChecked check, int partitions) {
+    if (check.getFault() != null) {
+      return Optional.of(new Fault(check.getFault(), check.getDetail()));
+    }
+    if (check.getExact() != run.hasExactSums() || check.getInt16Shards() != int16Shards(check)) {
+      return fault(
+          RejectReason.MALFORMED, "The values must be in %s.", run.encoding(ShardKind.DELTA));
+    }
+    if (!check.getExact() && check.getBlinded() != run.isPrivate()) {
+      return fault(
+          RejectReason.MALFORMED,
+          "The values are %s, but the run is %s.",
+          check.getBlinded() ? "blinded" : "not blinded",
+          run.isPrivate() ? "private" : "open");
+    }
+    if (check.getMaskVersion() != submission.getMaskVersion()) {
+      return fault(
+          RejectReason.WRONG_MASK,
+          "The shards name mask version %d, the submission %d.",
+          check.getMaskVersion(),
+          submission.getMaskVersion());
+    }
+    if (check.getWeight() != submission.getWeight()) {
+      return fault(
+          RejectReason.BAD_WEIGHT,
+          "The shards name a weight of %d, the submission %d.",
+          check.getWeight(),
+          submission.getWeight());
+    }
+    if (check.getDeltaShards() != shape.deltaShards()
+        || check.getImportanceShards() != shape.importanceShards()) {
+      return fault(
+          RejectReason.WRONG_SHAPE,
+          "The shards name %d delta and %d importance shards instead of %d and %d.",
+          check.getDeltaShards(),
+          check.getImportanceShards(),
+          shape.deltaShards(),
+          shape.importanceShards());
+    }
+    List<ShardDigest> submitted =
+        submission.getShards().stream()
+            .filter(s -> run.partitionOf(s.getShard(), partitions) == check.getPartition())
+            .toList();
+    if (!submitted.equals(check.getShards())) {
+      return fault(
+          RejectReason.DIGEST_MISMATCH,
+          "The shards in partition %d differ from those in the submission.",
+          check.getPartition());
+    }
+    return Optional.empty();
+  }
+
+  /** How many of the checked shards must be in 16 bits. Numbers of two widths have no sum. */
+  private long int16Shards(UpdateChecked check) {
+    return check.getShards().stream()
+        .filter(shard -> run.encoding(shard.getKind()) == TensorEncoding.INT16)
+        .count();
+  }
+
+  /** Number of partitions that must report on an update. */
+  public int partitionsInvolved(int partitions) {
+    return PartitionShards.involved(shape.deltaShards(), shape.importanceShards(), partitions);
+  }
+}

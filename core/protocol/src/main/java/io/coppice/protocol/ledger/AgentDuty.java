@@ -1,0 +1,76 @@
+package io.coppice.protocol.ledger;
+
+import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundOpened;
+
+/**
+ * Tells one agent from topic {@code rounds} whether it owes an update. With a {@link ShortLedger},
+ * it may ask an agent in vain, but it never overlooks a participant.
+ */
+public final class AgentDuty {
+
+  private static final int NEVER = Integer.MIN_VALUE;
+
+  private final RunDefinition run;
+  private final String agentId;
+  private int askedRound = NEVER;
+  private int answeredRound = NEVER;
+  private int sentRound = NEVER;
+  private boolean isExcluded;
+
+  public AgentDuty(RunDefinition run, String agentId) {
+    this.run = run;
+    this.agentId = agentId;
+  }
+
+  /** Takes the next event. */
+  public void take(LedgerEvent event) {
+    if (event instanceof LedgerEvent.Opened(var opened)) {
+      take(opened);
+    } else if (event instanceof LedgerEvent.Excluded(var e) && e.getAgentId().equals(agentId)) {
+      isExcluded = !e.getReadmitted();
+    }
+  }
+
+  private void take(RoundOpened opened) {
+    boolean isNamed = opened.getParticipants().contains(agentId);
+    // The coordinator has forgotten or rejected what the agent sent before such an opening.
+    if (RunDefinition.isInitialPruning(opened.getRound()) || (isNamed && run.hasShortLedger())) {
+      askedRound = NEVER;
+      answeredRound = NEVER;
+      sentRound = NEVER;
+    }
+    if (isNamed || (!isExcluded && ShortLedger.draws(run, opened, agentId))) {
+      askedRound = opened.getRound();
+    }
+  }
+
+  /** Whether the round that was opened last asks the agent, and has no answer from it. */
+  public boolean owes(int round) {
+    return askedRound == round && answeredRound < round;
+  }
+
+  /** Notes that the agent will not try again in a round, whether its update has arrived or not. */
+  public void answered(int round) {
+    answeredRound = Math.max(answeredRound, round);
+  }
+
+  /** Notes that the agent's update is in the log. */
+  public void sent(int round) {
+    answered(round);
+    sentRound = round;
+  }
+
+  /**
+   * Whether a round may have marked the agent as missing, so that it must join again. A short
+   * ledger does not say who was silent.
+   */
+  public boolean mayBeMissing(RoundClosed closed) {
+    return run.hasShortLedger()
+        && closed.getReason() == CloseReason.DEADLINE
+        && askedRound == closed.getRound()
+        && sentRound != askedRound;
+  }
+}

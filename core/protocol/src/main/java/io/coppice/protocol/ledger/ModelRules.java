@@ -1,0 +1,218 @@
+package io.coppice.protocol.ledger;
+
+import static io.coppice.protocol.Fault.inField;
+import static io.coppice.schemas.RejectReason.DIGEST_MISMATCH;
+import static io.coppice.schemas.RejectReason.MALFORMED;
+import static io.coppice.schemas.RejectReason.WRONG_MASK;
+import static io.coppice.schemas.RejectReason.WRONG_SHAPE;
+
+import io.coppice.common.encoding.Encoding;
+import io.coppice.common.model.Mask;
+import io.coppice.protocol.Fault;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contribution;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.CostCoefficients;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundClosed;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Whether masks, aggregates and checkpoints fit their run. Coordinator, followers and audit agree
+ * on it.
+ */
+public final class ModelRules {
+
+  private ModelRules() {}
+
+  /** The first fault of a mask; empty if it is valid. */
+  public static Optional<Fault> mask(RunDefinition run, MaskPublished mask) {
+    if (!mask.getDigest().equals(ContentDigest.of(mask))) {
+      return inField("digest", DIGEST_MISMATCH, "The digest does not match the content.");
+    }
+    int round = mask.getEffectiveRound();
+    boolean isDue =
+        round == run.firstRound() || (isStart(run, round) && run.newMaskAfter(round - 1));
+    if (!isDue || mask.getVersion() != run.maskVersionIn(round)) {
+      return inField(
+          "version",
+          WRONG_MASK,
+          "No mask of version %d takes effect in round %d.",
+          mask.getVersion(),
+          round);
+    }
+    Mask layers;
+    try {
+      layers = LogTensors.fromLog(run.layout(), mask.getLayers());
+    } catch (IllegalArgumentException e) {
+      return inField("layers", MALFORMED, "%s", e.getMessage());
+    }
+    if (layers.activeParameters() != mask.getActiveParameters()
+        || layers.density() != mask.getDensity()) {
+      return inField(
+          "activeParameters",
+          MALFORMED,
+          "The layers have %d active parameters and density %s, not %d and %s.",
+          layers.activeParameters(),
+          layers.density(),
+          mask.getActiveParameters(),
+          mask.getDensity());
+    }
+    if (mask.getCost() != null && !asksForCost(run, mask)) {
+      return inField(
+          "cost",
+          MALFORMED,
+          "The mask has a cost of its own (%s), which the run does not ask for.",
+          mask.getCost().getName());
+    }
+    return Optional.empty();
+  }
+
+  private static boolean asksForCost(RunDefinition run, MaskPublished mask) {
+    CostCoefficients cost = mask.getCost();
+    return mask.getOrigin() == MaskOrigin.RECONFIGURATION
+        && run.fleetQuantile().isPresent()
+        && Objects.equals(run.fleetQuantile().getAsDouble(), cost.getFleetQuantile())
+        && cost.getComputationSecondsPerWeight().size() == run.layout().prunable().size();
+  }
+
+  /**
+   * The first fault of an aggregate, besides its digest; empty if it fits its closed round.
+   *
+   * @param values length of the whole vector
+   */
+  public static Optional<Fault> aggregate(
+      RunDefinition run, RoundClosed closed, int values, AggregateShard shard) {
+    if (shard.getMaskVersion() != closed.getMaskVersion()) {
+      return inField(
+          "maskVersion",
+          WRONG_MASK,
+          "Round %d has mask %d, not %d.",
+          closed.getRound(),
+          closed.getMaskVersion(),
+          shard.getMaskVersion());
+    }
+    int index = shard.getShard();
+    if (shard.getShards() != run.shards().count(values)
+        || index < 0
+        || index >= shard.getShards()
+        || shard.getValueCount() != run.shards().length(values, index)) {
+      return inField(
+          "valueCount",
+          WRONG_SHAPE,
+          "%d values in shard %d of %d do not fit the round's %d values.",
+          shard.getValueCount(),
+          index,
+          shard.getShards(),
+          values);
+    }
+    long weight =
+        run.hasShortLedger()
+            ? closed.getSummary().getTotalWeight()
+            : closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
+    if (shard.getTotalWeight() != weight) {
+      return inField(
+          "totalWeight",
+          MALFORMED,
+          "The total weight is %d, but the contributors' weights add up to %d.",
+          shard.getTotalWeight(),
+          weight);
+    }
+    if (!run.hasShortLedger()) {
+      return contributions(closed, shard.getContributions());
+    }
+    return shard.getContributions().isEmpty()
+        ? Optional.empty()
+        : inField("contributions", MALFORMED, "A large open run has them in topic summands.");
+  }
+
+  /** Why a list of summands does not fit its closed round; empty if it does. */
+  public static Optional<Fault> contributions(
+      RoundClosed closed, List<Contribution> contributions) {
+    List<String> due = summands(closed).stream().map(Contributor::getAgentId).sorted().toList();
+    List<String> summed = contributions.stream().map(Contribution::getAgentId).sorted().toList();
+    return summed.equals(due)
+        ? Optional.empty()
+        : inField(
+            "contributions",
+            MALFORMED,
+            "The sum has the updates of %s, but round %d those of %s.",
+            summed,
+            closed.getRound(),
+            due);
+  }
+
+  /**
+   * All senders whose values are in a round's sum: the contributors, and in a private run the
+   * keepers with weight 1.
+   */
+  public static List<Contributor> summands(RoundClosed closed) {
+    return Stream.concat(
+            closed.getContributors().stream(),
+            closed.getUnblindings().stream()
+                .map(u -> new Contributor(u.getKeeper(), 1L, u.getSubmissionDigest())))
+        .toList();
+  }
+
+  /**
+   * The first fault of a checkpoint's shard; empty if it is valid.
+   *
+   * @param partitions number of partitions of the topics by shard
+   */
+  public static Optional<Fault> checkpoint(
+      RunDefinition run, CheckpointShard shard, int partitions) {
+    if (!shard.getDigest().equals(ContentDigest.of(shard))) {
+      return inField("digest", DIGEST_MISMATCH, "The digest does not match the content.");
+    }
+    int values = run.checkpointValues(shard.getRound());
+    int shards = run.shards().count(values);
+    int index = shard.getShard();
+    if (shard.getShards() != shards
+        || index < 0
+        || index >= shards
+        || shard.getValueCount() != run.shards().length(values, index)
+        || Encoding.FLOAT32.fault(shard.getValues(), shard.getValueCount()).isPresent()) {
+      return inField(
+          "shard",
+          WRONG_SHAPE,
+          "%d values in shard %d of %d do not fit the checkpoint's %d values.",
+          shard.getValueCount(),
+          index,
+          shard.getShards(),
+          values);
+    }
+    if (shard.getAggregatePositions().size() != partitions
+        || shard.getAggregatePositions().stream().anyMatch(offset -> offset < 0)) {
+      return inField(
+          "aggregatePositions",
+          MALFORMED,
+          "There must be an offset for each of the %d partitions of aggregates.",
+          partitions);
+    }
+    // A checkpoint may be older than the mask that takes effect in its round.
+    int round = shard.getRound();
+    return isStart(run, round)
+            && (shard.getMaskVersion() == run.maskVersionIn(round)
+                || shard.getMaskVersion() == run.maskVersionIn(round - 1))
+        ? Optional.empty()
+        : inField(
+            "round",
+            WRONG_MASK,
+            "No round %d starts from a model under mask %d.",
+            round,
+            shard.getMaskVersion());
+  }
+
+  /** Whether a model can be the start of a round, or the result of the last one. */
+  private static boolean isStart(RunDefinition run, int round) {
+    return round >= run.firstRound() && round <= run.lastRound() + 1;
+  }
+}

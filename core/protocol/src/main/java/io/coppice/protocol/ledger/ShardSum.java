@@ -1,0 +1,127 @@
+package io.coppice.protocol.ledger;
+
+import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.common.aggregation.WeightedSum;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
+import java.nio.ByteBuffer;
+
+/**
+ * The sum of one shard over the updates of a round. Add them in the order of their offsets: the
+ * result then has the same bits everywhere.
+ */
+public sealed interface ShardSum {
+
+  /**
+   * An empty sum.
+   *
+   * @param values length of the shard
+   * @param encoding of the updates
+   */
+  static ShardSum of(ShardKind kind, int values, TensorEncoding encoding) {
+    if (!ShardValues.isBlinded(encoding)) {
+      return new OfFloats(kind, new WeightedSum(values));
+    }
+    IntegerSum sum = new IntegerSum(values, (int) LogTensors.encoding(encoding).bytesPerValue());
+    return kind == ShardKind.DELTA && encoding == TensorEncoding.INT64
+        ? new Exact(sum)
+        : new OfNumbers(kind, sum);
+  }
+
+  /** Number of values. */
+  int size();
+
+  /** Adds an update: deltas by weight, uploads as they are. */
+  void add(ShardValues values, double weight);
+
+  /** The mean of deltas, or else the sum, in the round's encoding. */
+  ByteBuffer result(RoundClosed closed);
+
+  private static ByteBuffer encoded(RoundClosed closed, ShardKind kind, float[] values) {
+    return LogTensors.encoding(LogTensors.aggregateEncoding(closed.getEncoding(), kind))
+        .encode(values, 0, values.length);
+  }
+
+  /** Whether the sum is out of range, so that its result is zero. Only in private runs. */
+  default boolean isVoid(RoundClosed closed) {
+    return false;
+  }
+
+  /** The sum of an open run. */
+  record OfFloats(ShardKind kind, WeightedSum sum) implements ShardSum {
+
+    @Override
+    public int size() {
+      return sum.size();
+    }
+
+    @Override
+    public void add(ShardValues values, double weight) {
+      sum.add(values.floats(), kind == ShardKind.DELTA ? weight : 1);
+    }
+
+    @Override
+    public ByteBuffer result(RoundClosed closed) {
+      return encoded(
+          closed, kind, sum.dividedBy(kind == ShardKind.DELTA ? totalWeight(closed) : 1));
+    }
+
+    private static long totalWeight(RoundClosed closed) {
+      return closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
+    }
+  }
+
+  /** The sum of a private run, in which all updates weigh the same. */
+  record OfNumbers(ShardKind kind, IntegerSum sum) implements ShardSum {
+
+    @Override
+    public int size() {
+      return sum.size();
+    }
+
+    @Override
+    public void add(ShardValues values, double weight) {
+      sum.add(values.numbers());
+    }
+
+    @Override
+    public ByteBuffer result(RoundClosed closed) {
+      return encoded(
+          closed,
+          kind,
+          isVoid(closed) || closed.getDropped() != null
+              ? new float[size()]
+              : sum.times(
+                  FixedPoint.of(closed, kind, sum.bytesPerValue()).unit(),
+                  kind == ShardKind.DELTA ? closed.getContributors().size() : 1));
+    }
+
+    @Override
+    public boolean isVoid(RoundClosed closed) {
+      return !sum.isWithin(FixedPoint.of(closed, kind, sum.bytesPerValue()).limit());
+    }
+  }
+
+  /** An exact sum. It is never void: zeros would pass for a result, and garbage does not. */
+  record Exact(IntegerSum sum) implements ShardSum {
+
+    @Override
+    public int size() {
+      return sum.size();
+    }
+
+    @Override
+    public void add(ShardValues values, double weight) {
+      sum.add(values.numbers());
+    }
+
+    @Override
+    public ByteBuffer result(RoundClosed closed) {
+      return sum.toBytes();
+    }
+  }
+}

@@ -1,0 +1,388 @@
+package io.coppice.protocol.log;
+
+import io.coppice.protocol.definition.DefinitionRules;
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.common.Failures;
+import io.coppice.common.user.UserError;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LogFormat;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunArchived;
+import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.RunCommands;
+import io.coppice.schemas.SchemaRegistry;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateSubmitted;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.apache.avro.specific.SpecificRecord;
+
+/**
+ * A cluster's log: finds runs and what they hold, and writes definitions and commands.
+ *
+ * @param ledger what its readers share; empty if each one fetches for itself
+ * @param observer sees every record that its readers return
+ */
+public record EventLog(
+    ClusterConfig cluster,
+    LogSerdes serdes,
+    Optional<SharedLedger> ledger,
+    Consumer<Entry> observer) {
+
+  /** The longest transaction that brokers allow by default. Only a model's upload asks for it. */
+  private static final Duration MAX_UPLOAD_TIME = Duration.ofMinutes(15);
+
+  private static final Duration POLL = Duration.ofMillis(200);
+
+  public EventLog(ClusterConfig cluster, LogSerdes serdes) {
+    this(cluster, serdes, Optional.empty(), _ -> {});
+  }
+
+  /** A cluster's log, with schemas from its registry. */
+  public static EventLog of(ClusterConfig cluster) {
+    return new EventLog(cluster, new LogSerdes(Transport.of(cluster).registry()));
+  }
+
+  /** Returns a copy whose readers download each definition and ledger entry only once. */
+  public EventLog sharingLedger() {
+    return new EventLog(cluster, serdes, Optional.of(new SharedLedger(cluster)), observer);
+  }
+
+  /** Returns a copy whose readers also show their records to a further observer. */
+  public EventLog observedBy(Consumer<Entry> further) {
+    return new EventLog(cluster, serdes, ledger, observer.andThen(further));
+  }
+
+  /** A reader that may leave out the records of other runs. */
+  public LogReader reader(String runId) {
+    return reader(Transport.of(cluster).source(runId));
+  }
+
+  /** A reader that stays at the end of the log; see {@link ClusterConfig#forFollowing}. */
+  public LogReader follower() {
+    return reader(Transport.of(cluster.forFollowing()).source());
+  }
+
+  private LogReader reader() {
+    return reader(Transport.of(cluster).source());
+  }
+
+  private LogReader reader(RecordSource own) {
+    return new LogReader(ledger.map(shared -> shared.around(own)).orElse(own), observer);
+  }
+
+  /** Passes on all records up to the end that the log had when the reader started. */
+  public static void readToEnd(LogReader reader, Consumer<Entry> action) {
+    while (!reader.hasReachedEnd()) {
+      reader.poll(POLL).forEach(action);
+    }
+  }
+
+  /**
+   * Reads the records that the log now has of a run.
+   *
+   * @param topic must be partitioned by run
+   * @param since milliseconds since the epoch; skips older records, as far as the brokers' clocks
+   *     agree
+   */
+  public void read(RunDefinition run, Topic topic, long since, Consumer<Entry> action) {
+    try (LogReader reader = reader(run.id())) {
+      reader.followSince(
+          List.of(topic),
+          LogKeys.runPartition(run.id(), reader.partitions(topic)),
+          since - RunDefinition.CLOCK_SLACK_MILLIS);
+      readToEnd(
+          reader,
+          entry -> {
+            if (LogKeys.isOfRun(entry.key(), run.id())) {
+              action.accept(entry);
+            }
+          });
+    }
+  }
+
+  /**
+   * Checks that this version can read the log. Call it before anything is written.
+   *
+   * @throws UserError if the log has a ledger, and all its runs have another {@link LogFormat}
+   */
+  public void checkFormat() {
+    Transport transport = Transport.of(cluster);
+    Set<Integer> formats = new HashSet<>();
+    RecordSource source = transport.source();
+    try (LogReader reader = new LogReader(source, _ -> {})) {
+      List<Place> ledger =
+          IntStream.range(0, source.partitions(Topic.ROUNDS))
+              .mapToObj(partition -> new Place(Topic.ROUNDS, partition))
+              .toList();
+      if (source.offsets(ledger, RecordSource.END).values().stream().allMatch(end -> end == 0)) {
+        return;
+      }
+      SchemaRegistry registry = transport.registry();
+      reader.followFromStart(Topic.RUNS);
+      while (!formats.contains(LogFormat.CURRENT) && !reader.hasReachedEnd()) {
+        for (Entry entry : reader.poll(POLL)) {
+          if (entry.value() != null && !formats.contains(LogFormat.CURRENT)) {
+            LogFormat.ofRun(ByteBuffer.wrap(entry.value()), registry).ifPresent(formats::add);
+          }
+        }
+      }
+    }
+    Failures.throwIf(
+        LogFormat.refusal("The log in the topics " + cluster.topicPrefix() + "*", formats),
+        sentence -> UserError.badInput("%s", sentence));
+  }
+
+  // Runs
+
+  /** All runs, oldest first. Logs a warning for records that define none. */
+  public List<RunDefinition> runs() {
+    return runs(new IgnoredLog());
+  }
+
+  /**
+   * All runs, oldest first.
+   *
+   * @param ignored gets every record that defines no run, and every second definition of a run
+   */
+  public List<RunDefinition> runs(IgnoredRecord.Listener ignored) {
+    Map<String, RunDefinition> runs = new HashMap<>();
+    try (LogReader reader = reader()) {
+      int partitions = reader.partitions(Topic.RUNS);
+      reader.followFromStart(Topic.RUNS);
+      readToEnd(
+          reader,
+          entry ->
+              RunRecords.definition(entry, serdes, partitions, ignored)
+                  .filter(found -> runs.putIfAbsent(found.id(), found) != null)
+                  .ifPresent(
+                      again ->
+                          ignored.ignored(
+                              new IgnoredRecord(
+                                  LogPosition.of(entry),
+                                  IgnoredRecord.Reason.DUPLICATE,
+                                  "Run " + again.id() + " is already defined."))));
+    }
+    return runs.values().stream().sorted(Comparator.comparingLong(RunDefinition::since)).toList();
+  }
+
+  /** A run by its id; the newest if the id is empty. */
+  public Optional<RunDefinition> find(Optional<String> runId) {
+    return runs().stream()
+        .filter(run -> runId.isEmpty() || run.id().equals(runId.get()))
+        .reduce((older, newer) -> newer);
+  }
+
+
+  /**
+   * Writes a run's definition to the log, where the services find it.
+   *
+   * @param weights the initial weights that the definition names, if it brings its own network, for
+   *     a number of partitions. They and the definition are written together or not at all
+   * @throws IllegalArgumentException if the definition is invalid, or its id is malformed or taken;
+   *     then nothing is written
+   */
+  public RunDefinition define(TrainingRun run, IntFunction<List<CheckpointShard>> weights)
+      throws InterruptedException {
+    Failures.throwIf(
+        LogKeys.nameFault("Run id", run.getRunId()).or(() -> DefinitionRules.fault(run)),
+        IllegalArgumentException::new);
+    checkArgument(
+        find(Optional.of(run.getRunId())).isEmpty(),
+        "Run %s already exists; choose another id.",
+        run.getRunId());
+    String id = run.getRunId();
+    long since;
+    try (TransactionalWriter writer =
+        run.getModel() == null
+            ? writer(id)
+            : new TransactionalWriter(cluster, transactionalId(id), id, MAX_UPLOAD_TIME)) {
+      writer.begin();
+      if (run.getModel() != null) {
+        RunDefinition planned = RunDefinition.stated(run, 0);
+        for (CheckpointShard shard : weights.apply(writer.partitions(Topic.MODELS))) {
+          String key = LogKeys.checkpoint(id, shard.getShard());
+          writer.sendByShard(
+              planned, Topic.MODELS, serdes.checkpoints, key, shard.getShard(), shard);
+        }
+      }
+      writer.sendByRun(Topic.RUNS, serdes.runs, id, run);
+      since = writer.commit();
+    }
+    // A commit returns before readers see its records. The next writer with its id waits for that.
+    writer(id).close();
+    return RunDefinition.stated(run, since);
+  }
+
+  private TransactionalWriter writer(String runId) {
+    return new TransactionalWriter(cluster, transactionalId(runId), runId);
+  }
+
+  private String transactionalId(String runId) {
+    return cluster.topicPrefix() + "define." + runId;
+  }
+
+  /** Asks a run to stop or resume; see the other method. */
+  public void command(String runId, RunAction action, String reason, String issuer)
+      throws InterruptedException {
+    command(runId, action, "", reason, issuer);
+  }
+
+  /**
+   * Asks a run to do something. The aggregator answers in the ledger, or in {@code rejects} if it
+   * refuses.
+   *
+   * @param agentId the agent to exclude or readmit; otherwise empty
+   * @param reason for people; may be empty, at most {@value RunCommands#MAX_REASON_CHARS}
+   *     characters
+   * @param issuer who asks, such as {@code user@host}; may be empty, at most {@value
+   *     RunCommands#MAX_ISSUER_CHARS} characters
+   * @throws IllegalArgumentException if there is no such run, or a text is too long
+   */
+  public void command(String runId, RunAction action, String agentId, String reason, String issuer)
+      throws InterruptedException {
+    RunCommand command =
+        new RunCommand(
+            runId, action, reason, issuer, Instant.now().truncatedTo(ChronoUnit.MILLIS), agentId);
+    Failures.throwIf(RunCommands.fault(command), IllegalArgumentException::new);
+    checkArgument(!find(Optional.of(runId)).isEmpty(), "There is no run %s.", runId);
+    try (TransactionalWriter writer = writer(runId)) {
+      writer.begin();
+      writer.sendByRun(Topic.COMMANDS, serdes.commands, runId, command);
+      writer.commit();
+    }
+  }
+
+  /** Writes an event of the operator to the topic {@code metrics}. */
+  public void tell(String runId, SpecificRecord event) {
+    try (TransactionalWriter writer = writer(runId)) {
+      writer.begin();
+      writer.sendMetric(serdes, event);
+      writer.commit();
+    }
+  }
+
+  // What a run has
+
+  /**
+   * Checks that the log still has all evidence of a run.
+   *
+   * @throws UserError if the run is archived, and records were deleted
+   */
+  public void checkNotArchived(RunDefinition run) {
+    try (RecordSource source = Transport.of(cluster).source()) {
+      List<Place> places =
+          IntStream.range(0, source.partitions(Topic.UPDATES))
+              .boxed()
+              .flatMap(p -> Topic.ARCHIVED.stream().map(topic -> new Place(topic, p)))
+              .toList();
+      if (source.offsets(places, RecordSource.START).values().stream()
+          .allMatch(start -> start == 0)) {
+        return;
+      }
+    }
+    RunRecords records = new RunRecords(serdes, run, ignored -> {});
+    read(
+        run,
+        Topic.METRICS,
+        run.since(),
+        entry -> {
+          if (records
+              .metric(entry)
+              .filter(metric -> metric.getEvent() instanceof RunArchived)
+              .isPresent()) {
+            throw UserError.failed(
+                "Run %s is archived: ask the operator for its bundle, which 'coppice"
+                    + " audit' reads with --bundle.",
+                run.id());
+          }
+        });
+  }
+
+  /** A run's present state as its agents see it. In a large open run, it lacks the agents. */
+  public RunState state(RunDefinition run) {
+    RunRecords records = rounds(run);
+    read(run, Topic.ROUNDS, run.since(), records::ledger);
+    return records.state();
+  }
+
+  /** A run's present state after its whole ledger. */
+  public RunState stateWithAgents(RunDefinition run) {
+    RunRecords records = new RunRecords(serdes, run, ignored -> {});
+    read(run, run.ledger(), run.since(), records::ledger);
+    return records.state();
+  }
+
+  private RunRecords rounds(RunDefinition run) {
+    return new RunRecords(serdes, RunState.ofRounds(run), 1, ignored -> {}); // followers log them
+  }
+
+  /** Like {@link #state} for several runs, in their order. Reads the ledgers in one pass. */
+  public List<RunState> states(List<? extends RunDefinition> runs) {
+    Map<String, RunRecords> records = new LinkedHashMap<>();
+    runs.forEach(run -> records.put(run.id(), rounds(run)));
+    try (LogReader reader = reader()) {
+      runs.stream()
+          .mapToLong(RunDefinition::searchedSince)
+          .min()
+          .ifPresent(since -> reader.followSince(List.of(Topic.ROUNDS), since));
+      readToEnd(
+          reader,
+          entry ->
+              Optional.ofNullable(records.get(entry.key())).ifPresent(run -> run.ledger(entry)));
+    }
+    return records.values().stream().map(RunRecords::state).toList();
+  }
+
+  /**
+   * A run's submissions in log order, admitted or not. Logs a warning for invalid ones.
+   *
+   * @param since as in {@link #read}
+   */
+  public List<UpdateSubmitted> submissions(RunDefinition run, long since) {
+    List<UpdateSubmitted> submissions = new ArrayList<>();
+    RunRecords records = new RunRecords(serdes, run, new IgnoredLog());
+    read(
+        run,
+        Topic.SUBMISSIONS,
+        since,
+        entry -> records.submission(entry).ifPresent(submissions::add));
+    return submissions;
+  }
+
+  /** A run's masks by version. */
+  public TreeMap<Integer, MaskPublished> masks(RunDefinition run) {
+    TreeMap<Integer, MaskPublished> masks = new TreeMap<>();
+    RunRecords records = new RunRecords(serdes, run, new IgnoredLog());
+    read(
+        run,
+        Topic.MASKS,
+        run.since(),
+        entry -> records.mask(entry).ifPresent(mask -> masks.put(mask.getVersion(), mask)));
+    return masks;
+  }
+}

@@ -1,0 +1,56 @@
+package io.coppice.protocol.log;
+
+import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.Topic;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+
+/**
+ * The log as evidence: that of a cluster, or a copy. Different threads may use different cursors.
+ */
+public interface EvidenceSource extends AutoCloseable {
+
+  /** All runs, oldest first. */
+  List<RunDefinition> runs();
+
+  /** Number of partitions of a topic; 0 if the source lacks it. */
+  int partitions(Topic topic);
+
+  /** Reads a run's records in a partition from the beginning. */
+  RecordCursor read(RunDefinition run, Topic topic, int partition);
+
+  /** Reads a run's records in a partition from an offset. */
+  RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset);
+
+  /** Whether records may still arrive. */
+  default boolean mayGrow() {
+    return false;
+  }
+
+  /** A run by its id; the newest if the id is empty. */
+  default Optional<RunDefinition> find(Optional<String> runId) {
+    return runId.isEmpty()
+        ? runs().stream().reduce((older, newer) -> newer)
+        : runs().stream().filter(run -> run.id().equals(runId.get())).findFirst();
+  }
+
+  /**
+   * Passes on those records of a run in a topic whose values have a type, partition by partition.
+   */
+  default <T> void forEach(
+      RunDefinition run, Topic topic, Class<T> type, BiConsumer<LogRecord, T> action) {
+    for (int p = 0; p < partitions(topic); p++) {
+      try (RecordCursor records = read(run, topic, p)) {
+        for (var next = records.next(); next.isPresent(); next = records.next()) {
+          if (type.isInstance(next.get().value())) {
+            action.accept(next.get(), type.cast(next.get().value()));
+          }
+        }
+      }
+    }
+  }
+
+  @Override
+  void close();
+}

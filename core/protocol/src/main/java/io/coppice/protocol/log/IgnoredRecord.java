@@ -1,0 +1,30 @@
+package io.coppice.protocol.log;
+
+/**
+ * An invalid record, which followers of its run skip (docs/architecture.md).
+ *
+ * @param detail one sentence: what was found, and what was expected
+ */
+public record IgnoredRecord(LogPosition at, Reason reason, String detail) {
+
+  /** Why a record is ignored. */
+  public enum Reason {
+    /** It does not match the topic's schema. */
+    UNDECODABLE,
+    /** It does not belong to the run, or has the wrong key or partition. */
+    MISPLACED,
+    /** Its digest does not match its content. */
+    DIGEST_MISMATCH,
+    /** Its fields contradict each other, the run's definition, or the round they name. */
+    MALFORMED,
+    /** It cannot follow the records before it. */
+    OUT_OF_ORDER,
+    /** The log already has a valid record of the same thing. */
+    DUPLICATE
+  }
+
+  @FunctionalInterface
+  public interface Listener {
+    void ignored(IgnoredRecord record);
+  }
+}

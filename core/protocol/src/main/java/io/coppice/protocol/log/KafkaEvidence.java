@@ -1,0 +1,192 @@
+package io.coppice.protocol.log;
+
+import io.coppice.common.Failures;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Topic;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.function.Consumer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.AuthenticationException;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.InterruptException;
+import org.apache.kafka.common.errors.TimeoutException;
+
+/** The log of a cluster as evidence. */
+public final class KafkaEvidence implements EvidenceSource {
+
+  private static final Duration POLL = Duration.ofMillis(100);
+
+  /** Kafka's client alone would wait forever for a silent broker. */
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  private final EventLog log;
+  private final List<RunDefinition> runs;
+  private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
+
+  private final boolean isShared;
+
+  /** For numbers of partitions, and for the cursors if they share a connection. */
+  private final Connection common;
+
+  /** All runs. Every cursor has its own connection, so threads may use different ones. */
+  public KafkaEvidence(EventLog log) {
+    this(log, log.runs(), false);
+  }
+
+  private KafkaEvidence(EventLog log, List<RunDefinition> runs, boolean isShared) {
+    this.log = log;
+    this.runs = runs;
+    this.isShared = isShared;
+    this.common = new Connection(isShared ? reader(runs.getFirst()) : new LogReader(log.cluster()));
+  }
+
+  private LogReader reader(RunDefinition run) {
+    return new LogReader(log.cluster(), run.id());
+  }
+
+  /**
+   * A run that continues. A cursor at its end finds newer records after a {@link #refresh}. All
+   * cursors share one connection, so only one thread may use them at a time.
+   */
+  public static KafkaEvidence live(EventLog log, RunDefinition run) {
+    return new KafkaEvidence(log, List.of(run), true);
+  }
+
+  /** From now on, the cursors of a run that continues go up to where the log ends now. */
+  public void refresh() {
+    common.reader.refreshEnds();
+  }
+
+  @Override
+  public List<RunDefinition> runs() {
+    return runs;
+  }
+
+  @Override
+  public synchronized int partitions(Topic topic) {
+    return partitions.computeIfAbsent(topic, common.reader::partitions);
+  }
+
+  @Override
+  public boolean mayGrow() {
+    return true;
+  }
+
+  @Override
+  public RecordCursor read(RunDefinition run, Topic topic, int partition) {
+    return cursor(
+        run,
+        new Place(topic, partition),
+        reader -> reader.followSince(List.of(topic), partition, run.searchedSince()));
+  }
+
+  @Override
+  public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
+    return cursor(
+        run, new Place(topic, partition), reader -> reader.followFrom(topic, partition, offset));
+  }
+
+  private RecordCursor cursor(RunDefinition run, Place place, Consumer<LogReader> follow) {
+    Connection connection = isShared ? common : new Connection(reader(run));
+    follow.accept(connection.reader);
+    connection.read.put(place, new ArrayDeque<>());
+    return new RecordCursor() {
+      @Override
+      public Optional<LogRecord> next() {
+        return connection.next(run, place);
+      }
+
+      @Override
+      public void close() {
+        if (!isShared) {
+          connection.reader.close();
+        }
+      }
+    };
+  }
+
+  @Override
+  public void close() {
+    common.reader.close();
+  }
+
+  /** Reads the partitions of one or more cursors. */
+  private final class Connection {
+    private final LogReader reader;
+    private final Map<Place, Queue<Entry>> read = new HashMap<>();
+
+    Connection(LogReader reader) {
+      this.reader = reader;
+    }
+
+    Optional<LogRecord> next(RunDefinition run, Place place) {
+      Queue<Entry> entries = read.get(place);
+      while (true) {
+        for (Entry entry = entries.poll(); entry != null; entry = entries.poll()) {
+          if (LogKeys.isOfRun(entry.key(), run.id())) {
+            return Optional.of(LogRecord.of(entry, log.serdes()));
+          }
+        }
+        if (reader.hasReachedEnd(place.topic(), place.partition())) {
+          return Optional.empty();
+        }
+        fetch(place);
+      }
+    }
+
+    /**
+     * Waits for more records. Timeouts and missing permissions do not mean that the log is damaged.
+     */
+    private void fetch(Place place) {
+      long position = position(place);
+      long giveUp = System.nanoTime() + PATIENCE.toNanos();
+      try {
+        reader.resume(place.topic(), place.partition());
+        while (position(place) == position) {
+          if (reader.isReceiving()) {
+            giveUp = System.nanoTime() + PATIENCE.toNanos();
+          } else if (System.nanoTime() > giveUp) {
+            throw new TimeoutException(
+                String.format(
+                    "The %s not answered for %d s when asked for %s.",
+                    log.cluster().isRelayed() ? "relay has" : "brokers have",
+                    PATIENCE.toSeconds(),
+                    LogRecord.position(place.topic(), place.partition(), position)));
+          }
+          reader.poll(POLL).forEach(this::keep);
+        }
+      } catch (InterruptException
+          | TimeoutException
+          | AuthenticationException
+          | AuthorizationException e) {
+        throw e;
+      } catch (KafkaException e) {
+        throw new UnreadableLogException(
+            new LogPosition(place.topic(), place.partition(), position(place)),
+            Failures.root(e).getMessage(),
+            e);
+      }
+    }
+
+    /**
+     * A partition whose records nobody has asked for waits, so that they do not fill the memory.
+     */
+    private void keep(Entry entry) {
+      read.get(new Place(entry.topic(), entry.partition())).add(entry);
+      reader.pause(entry.topic(), entry.partition());
+    }
+
+    private long position(Place place) {
+      return reader.position(place.topic(), place.partition()).orElseThrow();
+    }
+  }
+}

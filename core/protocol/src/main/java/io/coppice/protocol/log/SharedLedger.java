@@ -1,0 +1,183 @@
+package io.coppice.protocol.log;
+
+import io.coppice.common.Failures;
+import io.coppice.protocol.log.RecordSource.Fetched;
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Topic;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
+import org.apache.kafka.common.errors.InterruptException;
+
+/**
+ * Downloads definitions and ledgers once for all readers of an agent or a partner, and keeps the
+ * newest in memory. A reader that waits for records fetches them for all the others.
+ */
+public final class SharedLedger {
+
+  /** The topics that several parts of an agent read. */
+  public static final Set<Topic> TOPICS = Set.of(Topic.RUNS, Topic.ROUNDS);
+
+  /** Readers download what is older for themselves. */
+  private static final long MEMORY_BYTES = 8 << 20;
+
+  /** A partition that is asked for the first time waits this long for the current fetch. */
+  private static final Duration TURN = Duration.ofMillis(200);
+
+  private final ClusterConfig cluster;
+  private final Lock fetching = new ReentrantLock(true);
+  private volatile LogTail tail = new LogTail(MEMORY_BYTES);
+
+  private final AtomicInteger readers = new AtomicInteger();
+
+  /** Null until the next fetch. Guarded by {@link #fetching}. */
+  private RecordSource upstream;
+
+  SharedLedger(ClusterConfig cluster) {
+    this.cluster = cluster;
+  }
+
+  /**
+   * Drops all records, because the log may have been rolled back. Readers that are open now fetch
+   * for themselves from here on.
+   */
+  public void forget() {
+    fetching.lock();
+    try {
+      tail = new LogTail(MEMORY_BYTES);
+      disconnect();
+    } finally {
+      fetching.unlock();
+    }
+  }
+
+  private void disconnect() {
+    Failures.closeQuietly(upstream, "the reader of the ledger");
+    upstream = null;
+  }
+
+  /**
+   * @param own answers all questions about offsets, and fetches the other topics
+   */
+  RecordSource around(RecordSource own) {
+    readers.incrementAndGet();
+    return new Source(own);
+  }
+
+  /** Empty if the records are not in memory, and will not be. */
+  private Optional<Fetched> read(LogTail known, Map<Place, Long> from, Duration atMost)
+      throws InterruptedException {
+    if (known != tail) {
+      return Optional.empty();
+    }
+    known.extend(from);
+    Optional<Fetched> held = known.read(from, Duration.ZERO);
+    if (held.isEmpty() || !held.get().next().equals(from)) {
+      return held;
+    }
+    // Unlike tryLock(), this never overtakes a thread that waits to forget.
+    if (!fetching.tryLock(0, TimeUnit.SECONDS)) {
+      return known.read(from, atMost);
+    }
+    try {
+      if (known == tail) {
+        upstream = upstream == null ? Transport.of(cluster.forFollowing()).source() : upstream;
+        known.add(upstream.fetch(known.next(), atMost));
+      }
+    } catch (RuntimeException e) {
+      disconnect(); // a source that has failed may be in any state
+      if (e instanceof OffsetOutOfRangeException) {
+        forget();
+      }
+      throw e;
+    } finally {
+      fetching.unlock();
+    }
+    return known.read(from, Duration.ZERO);
+  }
+
+  private final class Source implements RecordSource {
+    private final RecordSource own;
+    private final LogTail known = tail;
+    private long lastNews = System.nanoTime();
+    private boolean isClosed;
+
+    Source(RecordSource own) {
+      this.own = own;
+    }
+
+    @Override
+    public int partitions(Topic topic) {
+      return own.partitions(topic);
+    }
+
+    @Override
+    public Map<Place, Long> offsets(Collection<Place> places, long since) {
+      return own.offsets(places, since);
+    }
+
+    @Override
+    public Map<Place, Long> newest(Collection<Place> places, long since) {
+      return own.newest(places, since);
+    }
+
+    @Override
+    public Fetched fetch(Map<Place, Long> from, Duration atMost) {
+      long end = System.nanoTime() + atMost.toNanos();
+      try {
+        while (true) {
+          Fetched fetched = look(from, Duration.ofNanos(Math.max(0, end - System.nanoTime())));
+          boolean hasNews = !fetched.next().equals(from);
+          lastNews = hasNews ? System.nanoTime() : lastNews;
+          if (hasNews || end - System.nanoTime() <= 0) {
+            return fetched;
+          }
+        }
+      } catch (InterruptedException e) {
+        throw new InterruptException(e);
+      }
+    }
+
+    private Fetched look(Map<Place, Long> from, Duration atMost) throws InterruptedException {
+      Map<Place, Long> shared = new HashMap<>();
+      Map<Place, Long> others = new HashMap<>();
+      from.forEach((at, offset) -> (TOPICS.contains(at.topic()) ? shared : others).put(at, offset));
+      Duration turn = others.isEmpty() ? Collections.min(List.of(atMost, TURN)) : Duration.ZERO;
+      Optional<Fetched> held = shared.isEmpty() ? Optional.empty() : read(known, shared, turn);
+      if (held.isEmpty() || others.isEmpty()) {
+        return held.orElseGet(() -> own.fetch(from, atMost));
+      }
+      boolean hasNews = !held.get().next().equals(shared);
+      Duration wait = hasNews ? Duration.ZERO : Collections.min(List.of(atMost, pause()));
+      return held.get().plus(own.fetch(others, wait));
+    }
+
+    /**
+     * A reader cannot wait for both sources at once, so it looks at them in turns. It looks less
+     * often in long rounds, where a delay matters less than CPU time.
+     */
+    private Duration pause() {
+      return Duration.ofMillis(Math.clamp((System.nanoTime() - lastNews) / 25_000_000, 10, 200));
+    }
+
+    /** The last reader closes the connection. */
+    @Override
+    public void close() {
+      if (!isClosed && readers.decrementAndGet() == 0) {
+        forget();
+      }
+      isClosed = true;
+      own.close();
+    }
+  }
+}

@@ -1,0 +1,138 @@
+package io.coppice.protocol.log;
+
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Topic;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.apache.kafka.common.errors.InterruptException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Fetches a log's new records once for all later readers in this process, as a relay does for its
+ * partners. Each reader still decodes and checks every record. Readers fetch older records
+ * themselves, and all records after this one has failed or was closed.
+ */
+public final class SharedReader implements AutoCloseable {
+
+  private static final Logger LOG = LoggerFactory.getLogger(SharedReader.class);
+
+  private record Address(String brokers, String topicPrefix) {
+    Address(ClusterConfig cluster) {
+      this(cluster.bootstrapServers(), cluster.topicPrefix());
+    }
+  }
+
+  private static final Map<Address, SharedReader> OPEN = new ConcurrentHashMap<>();
+
+  private final Address address;
+  private final LogTail tail;
+  private final Thread thread;
+
+  /** Answers questions about offsets. It never fetches, because they would wait for that. */
+  private final RecordSource lookups;
+
+  private volatile boolean isClosed;
+
+  /**
+   * Starts at the end of the log.
+   *
+   * @param cluster reached directly, not through a relay
+   */
+  public SharedReader(ClusterConfig cluster) {
+    address = new Address(cluster);
+    lookups = new KafkaSource(cluster);
+    try {
+      tail = LogTail.atEnd(lookups);
+    } catch (RuntimeException e) {
+      lookups.close();
+      throw e;
+    }
+    thread = Thread.ofPlatform().daemon().name("shared-reader").start(() -> follow(cluster));
+    OPEN.put(address, this);
+  }
+
+  /** A source for one reader; empty unless the log has a shared reader now. */
+  static Optional<RecordSource> source(ClusterConfig cluster) {
+    return Optional.ofNullable(OPEN.get(new Address(cluster)))
+        .map(shared -> shared.new Source(cluster));
+  }
+
+  private void follow(ClusterConfig cluster) {
+    try (RecordSource source = new KafkaSource(cluster.forFollowing())) {
+      tail.follow(source, _ -> {}, () -> isClosed);
+    } catch (RuntimeException e) {
+      LOG.warn("The shared reader has failed, so each reader fetches for itself", e);
+    } finally {
+      isClosed = true;
+    }
+  }
+
+  @Override
+  public void close() {
+    OPEN.remove(address, this);
+    synchronized (this) {
+      isClosed = true;
+      lookups.close();
+    }
+    try {
+      thread.join();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Connects to the brokers only when it has to. */
+  private final class Source implements RecordSource {
+    private final ClusterConfig cluster;
+    private RecordSource own;
+
+    Source(ClusterConfig cluster) {
+      this.cluster = cluster;
+    }
+
+    private RecordSource own() {
+      if (own == null) {
+        own = new KafkaSource(cluster);
+      }
+      return own;
+    }
+
+    private <V> V lookUp(Function<RecordSource, V> question) {
+      synchronized (SharedReader.this) {
+        return question.apply(isClosed ? own() : lookups);
+      }
+    }
+
+    @Override
+    public int partitions(Topic topic) {
+      return lookUp(source -> source.partitions(topic));
+    }
+
+    @Override
+    public Map<Place, Long> offsets(Collection<Place> places, long since) {
+      return lookUp(source -> source.offsets(places, since));
+    }
+
+    @Override
+    public Fetched fetch(Map<Place, Long> from, Duration atMost) {
+      try {
+        Optional<Fetched> newest = isClosed ? Optional.empty() : tail.read(from, atMost);
+        return newest.orElseGet(() -> own().fetch(from, atMost));
+      } catch (InterruptedException e) {
+        throw new InterruptException(e);
+      }
+    }
+
+    @Override
+    public void close() {
+      if (own != null) {
+        own.close();
+      }
+    }
+  }
+}

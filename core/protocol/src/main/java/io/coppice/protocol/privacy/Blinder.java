@@ -1,0 +1,94 @@
+package io.coppice.protocol.privacy;
+
+import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.ShardKind;
+import java.nio.ByteBuffer;
+import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Blinds one update: adds a pad of every keeper to every shard. Every update has new pads.
+ * Otherwise anybody could read the difference of two updates.
+ */
+public final class Blinder {
+
+  private final RunDefinition run;
+  private final int round;
+
+  /** Lives as long as the pads, so that no pad hides two roundings of a shard. */
+  private final long roundingSeed = new SecureRandom().nextLong();
+
+  private final List<PadSecret> secrets = new ArrayList<>();
+  private final List<ByteBuffer> encapsulations = new ArrayList<>();
+
+  /**
+   * @param keepers the keys of the round's keepers, by name
+   * @param agentId the update's sender
+   */
+  public Blinder(RunDefinition run, Map<String, KeeperKeys> keepers, int round, String agentId) {
+    this.run = run;
+    this.round = round;
+    ByteBuffer definition = run.digestBytes();
+    try {
+      for (String keeper : run.definition().getPrivacy().getKeepers()) {
+        if (run.mayLackKeepers() && !keepers.containsKey(keeper)) {
+          encapsulations.add(ByteBuffer.allocate(0));
+          continue;
+        }
+        PadSecret.Fresh fresh =
+            PadSecret.create(
+                new PadSecret.Context(definition, round, agentId, keeper, keepers.get(keeper)));
+        secrets.add(fresh.secret());
+        encapsulations.add(fresh.encapsulation());
+      }
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("The update cannot be blinded: " + e.getMessage(), e);
+    }
+  }
+
+  /** Whether bytes have the length of an encapsulated secret. */
+  public static boolean isEncapsulation(ByteBuffer bytes) {
+    return bytes.remaining() == HybridKem.ENCAPSULATION_BYTES;
+  }
+
+  /**
+   * The encapsulated secrets of the pads, one for each keeper in the order of the definition. That
+   * of an absent keeper is empty.
+   */
+  public List<ByteBuffer> encapsulations() {
+    return encapsulations;
+  }
+
+  /**
+   * Blinds a shard.
+   *
+   * @param values a whole vector
+   * @param from index of the shard's first value
+   */
+  public ByteBuffer blind(ShardKind kind, int shard, float[] values, int from, int count) {
+    return blind(
+        kind,
+        shard,
+        FixedPoint.of(run, round, kind).encode(run, values, from, count, roundingSeed + shard));
+  }
+
+  /** Blinds a shard of whole numbers, which are in the run's encoding. */
+  public ByteBuffer blind(ShardKind kind, int shard, ByteBuffer numbers) {
+    int bytesPerValue = FixedPoint.of(run, round, kind).bytesPerValue();
+    IntegerSum sum =
+        new IntegerSum(numbers.remaining() / bytesPerValue, bytesPerValue).add(numbers);
+    try {
+      for (PadSecret secret : secrets) {
+        sum.add(secret.pad(kind, shard, numbers.remaining()));
+      }
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("The update cannot be blinded: " + e.getMessage(), e);
+    }
+    return sum.toBytes();
+  }
+}

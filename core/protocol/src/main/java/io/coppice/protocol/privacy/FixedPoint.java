@@ -1,0 +1,150 @@
+package io.coppice.protocol.privacy;
+
+import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
+import java.nio.ByteBuffer;
+import java.util.SplittableRandom;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+
+/**
+ * Converts the values of a private run to whole numbers. Random numbers only cancel exactly in a
+ * sum that wraps.
+ *
+ * @param unit the value of the number 1, a power of two
+ * @param bytesPerValue 2, 4 or 8
+ */
+public record FixedPoint(double unit, int bytesPerValue) {
+
+  /** Uploads span many orders of magnitude, so they get 64 bits. */
+  private static final double UPLOAD_UNIT = 0x1p-32;
+
+  /**
+   * With differential privacy, an agent's numbers stay below 2^24. So a float holds them without
+   * rounding.
+   */
+  private static final int EXACT_SHARES = 64;
+
+  /** Exact sums have whole numbers already. */
+  public static final FixedPoint EXACT = new FixedPoint(1, Long.BYTES);
+
+  /** The conversion for a round of a run. */
+  public static FixedPoint of(RunDefinition run, int round, ShardKind kind) {
+    if (run.hasExactSums()) {
+      return EXACT;
+    }
+    return switch (run.encoding(kind)) {
+      case INT16 ->
+          new FixedPoint(unitFor(range(run, round) * agents(run), Short.BYTES), Short.BYTES);
+      case INT32 -> new FixedPoint(deltaUnit(run), Integer.BYTES);
+      default -> new FixedPoint(UPLOAD_UNIT, Long.BYTES);
+    };
+  }
+
+  /** The conversion for a sum of a closed round. */
+  public static FixedPoint of(RoundClosed closed, ShardKind kind, int bytesPerValue) {
+    return new FixedPoint(kind == ShardKind.DELTA ? closed.getUnit() : UPLOAD_UNIT, bytesPerValue);
+  }
+
+  /**
+   * The largest number in a sum. It leaves half of all numbers unused, so a sum in which random
+   * numbers remain is out of range.
+   */
+  public long limit() {
+    return limitOf(bytesPerValue);
+  }
+
+  private static long limitOf(int bytesPerValue) {
+    return 1L << (Byte.SIZE * bytesPerValue - 2);
+  }
+
+  /**
+   * With 16 bits the range shrinks with the learning rate, or rounding would drown late updates.
+   */
+  private static double range(RunDefinition run, int round) {
+    double range = run.definition().getPrivacy().getRange();
+    double decay = run.definition().getTraining().getLearningRateDecay();
+    // Unlike a power, products have the same bits in every language.
+    for (int r = 0; r < round; r++) {
+      range *= decay;
+    }
+    return range;
+  }
+
+  /** The unit of deltas in 32 or 64 bits. It is the same in all rounds. */
+  public static double deltaUnit(RunDefinition run) {
+    if (run.hasExactSums()) {
+      return EXACT.unit;
+    }
+    double range = run.definition().getPrivacy().getRange();
+    double largest =
+        run.hasDifferentialPrivacy()
+            ? range * Math.max(agents(run), EXACT_SHARES) + GaussianAccountant.room(run)
+            : range * agents(run);
+    return unitFor(largest, Integer.BYTES);
+  }
+
+  /**
+   * The exact values of an agent's whole numbers in a run with differential privacy.
+   *
+   * @param clipped is told how many were cut to the run's range, if any
+   */
+  public static float[] withinRange(RunDefinition run, long[] numbers, IntConsumer clipped) {
+    double unit = deltaUnit(run);
+    long most = (long) (run.definition().getPrivacy().getRange() / unit);
+    float[] values = new float[numbers.length];
+    int beyond = 0;
+    for (int i = 0; i < values.length; i++) {
+      beyond += Math.abs(numbers[i]) > most ? 1 : 0;
+      values[i] = (float) (Math.clamp(numbers[i], -most, most) * unit);
+    }
+    if (beyond > 0) {
+      clipped.accept(beyond);
+    }
+    return values;
+  }
+
+  /** The smallest power of two with which a sum stays in the limit. */
+  private static double unitFor(double largest, int bytesPerValue) {
+    double least = largest / limitOf(bytesPerValue);
+    double power = Math.scalb(1.0, Math.getExponent(least));
+    return power < least ? 2 * power : power;
+  }
+
+  private static int agents(RunDefinition run) {
+    return run.definition().getTrustedKeys().size();
+  }
+
+  /** How many values of an update are beyond an agent's share of the limit. */
+  public long clipped(RunDefinition run, float[] values) {
+    double most = share(run) * unit;
+    return IntStream.range(0, values.length).filter(i -> Math.abs(values[i]) > most).count();
+  }
+
+  private long share(RunDefinition run) {
+    return limit() / agents(run);
+  }
+
+  /**
+   * The numbers of an update, clipped to an agent's share of the limit. Rounding is to the nearest,
+   * ties to even. In 16 bits it is stochastic, so that values below the unit count on average
+   * (Gupta et al., "Deep Learning with Limited Numerical Precision", 2015).
+   *
+   * @param values a whole vector
+   * @param seed of stochastic rounding
+   */
+  public ByteBuffer encode(RunDefinition run, float[] values, int from, int count, long seed) {
+    long most = share(run);
+    SplittableRandom random = new SplittableRandom(seed);
+    long[] numbers = new long[count];
+    for (int i = 0; i < count; i++) {
+      double units = values[from + i] / unit;
+      double whole =
+          bytesPerValue == Short.BYTES ? Math.floor(units + random.nextDouble()) : Math.rint(units);
+      numbers[i] = Math.clamp((long) whole, -most, most);
+    }
+    return new IntegerSum(count, bytesPerValue).add(numbers).toBytes();
+  }
+}

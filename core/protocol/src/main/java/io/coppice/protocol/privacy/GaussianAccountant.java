@@ -1,0 +1,124 @@
+package io.coppice.protocol.privacy;
+
+import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.TrainingRun;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.util.function.DoublePredicate;
+
+/** The arithmetic of differential privacy for single records: noise, and what it guarantees. */
+/*
+ *  Each round publishes a sum with normal noise, to which a record adds a vector of limited length.
+ *  That is Gaussian differential privacy (Dong, Roth and Su, 2022): mu is this length divided by
+ *  the noise's deviation. Squares of mu add up over rounds and runs, exactly, even if an attacker
+ *  chooses each round after it has seen the last. Balle and Wang (2018) convert mu to epsilon.
+ */
+public final class GaussianAccountant {
+
+  public static final double DELTA = 1e-5;
+
+  private GaussianAccountant() {}
+
+  /** The square of mu that one round of a run spends. */
+  public static double muSquaredPerRound(RunDefinition run) {
+    return muSquared(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();
+  }
+
+  /** The square of mu that a run with epsilon spends, together with the histograms before it. */
+  public static double muSquared(TrainingRun run) {
+    Double statistics = run.getPrivacy().getStatisticsEpsilon();
+    return muSquared(run.getPrivacy().getEpsilon())
+        + (statistics == null ? 0 : muSquared(statistics));
+  }
+
+  /** The longest vector that a record may add to a round's sum, in units. */
+  public static double sensitivity(RunDefinition run, int round) {
+    return run.sensitivity(round) / FixedPoint.deltaUnit(run);
+  }
+
+  /** The deviation of the noise that each keeper adds, in units. */
+  public static double deviation(RunDefinition run, int round) {
+    return sensitivity(run, round) / Math.sqrt(muSquaredPerRound(run));
+  }
+
+  /**
+   * Room for the noise of all keepers in a sum: at least eight deviations, because mu is at least
+   * epsilon / 5. It has no function whose last bit could differ between programs.
+   */
+  static double room(RunDefinition defined) {
+    TrainingRun run = defined.definition();
+    double draws = (double) run.getRounds() * run.getPrivacy().getKeepers().size();
+    return 40 * defined.sensitivity(0) * Math.sqrt(draws) / run.getPrivacy().getEpsilon();
+  }
+
+  /** The square of mu that an epsilon allows. */
+  public static double muSquared(double epsilon) {
+    double mu = least(tried -> delta(tried, epsilon) > DELTA);
+    return mu * mu;
+  }
+
+  /** The epsilon that a square of mu guarantees. */
+  public static double epsilon(double muSquared, double delta) {
+    return muSquared == 0 ? 0 : least(tried -> delta(Math.sqrt(muSquared), tried) <= delta);
+  }
+
+  /** The epsilon at {@link #DELTA}, as text. It is rounded up, so it never promises too much. */
+  public static String epsilonText(double muSquared) {
+    double epsilon = epsilon(muSquared, DELTA);
+    return BigDecimal.valueOf(epsilon * (1 - 1e-9))
+        .setScale(epsilon < 2 ? 2 : 1, RoundingMode.UP)
+        .stripTrailingZeros()
+        .toPlainString();
+  }
+
+  /** How often the best attacker guesses whether a record was used, if both are equally likely. */
+  public static double rightGuesses(double muSquared) {
+    return 1 - tail(Math.sqrt(muSquared) / 2);
+  }
+
+  /** {@link #rightGuesses} as a percentage that is rounded up, such as {@code 80 %}. */
+  public static String rightGuessesText(double muSquared) {
+    return (int) Math.ceil(100 * rightGuesses(muSquared)) + " %";
+  }
+
+  /** Bisects. The condition holds for all larger numbers, too. */
+  private static double least(DoublePredicate holds) {
+    double low = 0;
+    double high = 0x1p20;
+    for (int step = 0; step < 80; step++) {
+      double middle = (low + high) / 2;
+      if (holds.test(middle)) {
+        high = middle;
+      } else {
+        low = middle;
+      }
+    }
+    return high;
+  }
+
+  /** F(-a) - e^epsilon F(-a - mu), written so that nothing overflows. */
+  private static double delta(double mu, double epsilon) {
+    double a = epsilon / mu - mu / 2;
+    return tail(a) - density(a) * millsRatio(a + mu);
+  }
+
+  private static double density(double x) {
+    return StrictMath.exp(-x * x / 2) / Math.sqrt(2 * Math.PI);
+  }
+
+  /** The probability that a standard normal number is above x. */
+  private static double tail(double x) {
+    return x < 0 ? 1 - tail(-x) : density(x) * millsRatio(x);
+  }
+
+  /**
+   * Tail / density, by a series or a continued fraction (Abramowitz and Stegun, 26.2.11 and 14).
+   */
+  private static double millsRatio(double x) {
+    double rest = 0;
+    for (int n = 100; n > 0; n--) {
+      rest = x < 3 ? x * x / (2 * n + 1) * (1 + rest) : n / (x + rest);
+    }
+    return x < 3 ? 0.5 / density(x) - x * (1 + rest) : 1 / (x + rest);
+  }
+}

@@ -1,0 +1,98 @@
+package io.coppice.protocol.privacy;
+
+import io.coppice.common.Buffers;
+import io.coppice.common.Caches;
+import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.Signatures;
+import java.nio.ByteBuffer;
+import java.security.GeneralSecurityException;
+import java.security.InvalidKeyException;
+import java.security.KeyFactory;
+import java.security.PublicKey;
+import java.security.spec.X509EncodedKeySpec;
+import java.util.HexFormat;
+import java.util.Map;
+import javax.crypto.DecapsulateException;
+import javax.crypto.KEM;
+import javax.crypto.SecretKey;
+
+/**
+ * Gives an agent and a keeper a shared secret without an answer from the keeper. It combines
+ * DHKEM(X25519, HKDF-SHA256) of RFC 9180 with ML-KEM-768 of FIPS 203, and is secure if one of them
+ * is: the log is kept forever, and a future quantum computer may break X25519.
+ */
+final class HybridKem {
+
+  static final String X25519 = "X25519";
+  static final String ML_KEM = "ML-KEM-768";
+
+  private static final int ML_KEM_BYTES = 1088;
+  private static final int ML_KEM_KEY_BYTES = 1184;
+
+  // What precedes a public key in DER.
+  private static final byte[] X25519_PREFIX = HexFormat.of().parseHex("302a300506032b656e032100");
+  private static final byte[] ML_KEM_PREFIX =
+      HexFormat.of().parseHex("308204b2300b0609608648016503040402038204a100");
+
+  static final int ENCAPSULATION_BYTES = DhKem.BYTES + ML_KEM_BYTES;
+
+  /**
+   * @param encapsulation tells the keeper the secret
+   */
+  record Encapsulated(SecretKey secret, ByteBuffer encapsulation) {}
+
+  private record Encoded(String algorithm, ByteBuffer der) {}
+
+  /** An agent uses the same keys in every round. */
+  private static final Map<Encoded, PublicKey> KEYS = Caches.lru(256);
+
+  private HybridKem() {}
+
+  /** A new secret for the owner of these keys. */
+  static Encapsulated encapsulate(KeeperKeys keys) throws GeneralSecurityException {
+    if (!Signatures.isEncodedKey(keys.getX25519(), X25519_PREFIX, DhKem.BYTES)
+        || !Signatures.isEncodedKey(keys.getMlKem(), ML_KEM_PREFIX, ML_KEM_KEY_BYTES)) {
+      throw new InvalidKeyException("A keeper's keys must be X25519 and ML-KEM-768 keys in DER.");
+    }
+    KEM.Encapsulated x25519 = DhKem.encapsulate(key(X25519, keys.getX25519()));
+    KEM.Encapsulated mlKem =
+        KEM.getInstance("ML-KEM").newEncapsulator(key(ML_KEM, keys.getMlKem())).encapsulate();
+    return new Encapsulated(
+        combine(x25519.key(), mlKem.key()),
+        ByteBuffer.allocate(ENCAPSULATION_BYTES)
+            .put(x25519.encapsulation())
+            .put(mlKem.encapsulation())
+            .flip());
+  }
+
+  /** The secret in an encapsulation. */
+  static SecretKey decapsulate(RunKeys keys, ByteBuffer encapsulation)
+      throws GeneralSecurityException {
+    if (encapsulation.remaining() != ENCAPSULATION_BYTES) {
+      throw new DecapsulateException("An encapsulation has " + ENCAPSULATION_BYTES + " bytes.");
+    }
+    byte[] x25519 = new byte[DhKem.BYTES];
+    byte[] mlKem = new byte[ML_KEM_BYTES];
+    encapsulation.duplicate().get(x25519).get(mlKem);
+    return combine(
+        DhKem.decapsulate(keys.x25519(), x25519),
+        KEM.getInstance("ML-KEM").newDecapsulator(keys.mlKem().getPrivate()).decapsulate(mlKem));
+  }
+
+  private static SecretKey combine(SecretKey x25519, SecretKey mlKem)
+      throws GeneralSecurityException {
+    return Hkdf.extract(x25519.getEncoded(), mlKem.getEncoded());
+  }
+
+  /** Reads a public key from its X.509 encoding. */
+  static PublicKey key(String algorithm, ByteBuffer der) throws GeneralSecurityException {
+    byte[] bytes = Buffers.toArray(der);
+    Encoded encoded = new Encoded(algorithm, ByteBuffer.wrap(bytes));
+    PublicKey key = KEYS.get(encoded);
+    if (key == null) {
+      key = KeyFactory.getInstance(algorithm).generatePublic(new X509EncodedKeySpec(bytes));
+      KEYS.put(encoded, key);
+    }
+    return key;
+  }
+}

@@ -1,0 +1,24 @@
+package io.coppice.protocol.privacy;
+
+import io.coppice.common.encoding.Encoding;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.MaskPublished;
+import java.nio.ByteBuffer;
+
+/**
+ * The model that a round's training starts from. Agents sign its digest, and keepers compare it:
+ * from a model that somebody has crafted, a sum of updates can show single images.
+ */
+public final class StartModel {
+
+  private StartModel() {}
+
+  /**
+   * @param parameters all parameters in layout order; pruned ones have their last value. If an
+   *     agent begins with a checkpoint, all of the checkpoint's values
+   */
+  public static ByteBuffer digest(MaskPublished mask, float[] parameters) {
+    return ContentDigest.ofValues(
+        "StartModel", mask.getDigest(), Encoding.FLOAT32.encode(parameters, 0, parameters.length));
+  }
+}

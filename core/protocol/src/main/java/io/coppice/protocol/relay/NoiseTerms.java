@@ -1,0 +1,47 @@
+package io.coppice.protocol.relay;
+
+import java.util.Locale;
+import java.util.Optional;
+
+/**
+ * What a partner tells the operator about differential privacy, so that {@code run start} can
+ * choose an epsilon that all partners accept. It follows from the owner's answers and from public
+ * runs, never from the data. Partners enforce their terms themselves.
+ *
+ * @param limit the epsilon of all runs together; infinite for no limit
+ * @param spent the square of mu that counts against the limit of each person, new ones included
+ * @param isPerPerson whether further runs count only for the people who are in them
+ */
+public record NoiseTerms(Need need, double limit, double spent, boolean isPerPerson) {
+
+  /** The limit of an owner who has not chosen one. */
+  public static final int DEFAULT_LIMIT = 8;
+
+  /** Whether runs need differential privacy. */
+  public enum Need {
+    REQUIRED,
+    OPTIONAL,
+    /** The owner of a table has not answered yet. That counts as required. */
+    UNANSWERED
+  }
+
+  /** Empty for any other text than that of {@link #text}. */
+  public static Optional<NoiseTerms> parse(String text) {
+    String number = "\\d{1,9}\\.\\d+";
+    if (!text.matches(
+        "(REQUIRED|OPTIONAL|UNANSWERED) (Infinity|%1$s) %1$s (true|false)".formatted(number))) {
+      return Optional.empty();
+    }
+    String[] words = text.split(" ");
+    return Optional.of(
+        new NoiseTerms(
+            Need.valueOf(words[0]),
+            Double.parseDouble(words[1]),
+            Double.parseDouble(words[2]),
+            Boolean.parseBoolean(words[3])));
+  }
+
+  public String text() {
+    return String.format(Locale.ROOT, "%s %.6f %.12f %s", need, limit, spent, isPerPerson);
+  }
+}

@@ -1,0 +1,158 @@
+package io.coppice.protocol.relay;
+
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.RecordSource;
+import io.coppice.protocol.relay.RelayClient.Request;
+import io.coppice.schemas.Topic;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
+import org.apache.kafka.common.errors.InterruptException;
+
+/**
+ * Reads through a relay by long polls. A poll outlasts its callers: agents ask five times a second,
+ * but the relay sees a request every {@value Wire#MAX_WAIT_SECONDS} s, or one for each batch of
+ * records.
+ */
+final class RelaySource implements RecordSource {
+
+  /** How long an idle reader relies on {@link RelayTransport#awaitNews}. */
+  private static final int MAX_CALM_MINUTES = 60;
+
+  private final RelayTransport relay;
+  private final Optional<String> runId;
+
+  private volatile boolean isReceiving;
+
+  /** What the open request asks for. */
+  private Map<Place, Long> asked = Map.of();
+
+  /** The open request; null if there is none. */
+  private FutureTask<Fetched> open;
+
+  private long lag;
+
+  RelaySource(RelayTransport relay, Optional<String> runId) {
+    this.runId = runId;
+    this.relay = relay;
+  }
+
+  @Override
+  public int partitions(Topic topic) {
+    return relay.partitions(topic);
+  }
+
+  @Override
+  public Map<Place, Long> offsets(Collection<Place> places, long since) {
+    if (places.isEmpty()) {
+      return Map.of();
+    }
+    cancel(); // the open poll would not tell of ends that only other runs have moved
+    String at = places.stream().map(Place::toString).collect(Collectors.joining(","));
+    return Wire.offsets(relay.text(Request.get("/v1/offsets?at=" + at + "&since=" + since)));
+  }
+
+  @Override
+  public Map<Place, Long> newest(Collection<Place> places, long since) {
+    Map<Place, Long> starts = offsets(places, since);
+    Map<Place, Long> ends = offsets(places, END);
+    Map<Place, Map<String, Long>> byKey = new HashMap<>();
+    Map<Place, Long> next = new HashMap<>(starts);
+    while (places.stream().anyMatch(place -> next.get(place) < ends.get(place))) {
+      Fetched index = index(next, 1).fetched();
+      for (LogReader.Entry entry : index.entries()) {
+        if (entry.offset() < ends.get(Place.of(entry))) {
+          byKey
+              .computeIfAbsent(Place.of(entry), _ -> new HashMap<>())
+              .put(entry.key(), entry.offset());
+        }
+      }
+      next.putAll(index.next());
+    }
+    byKey.forEach((place, offsets) -> ends.put(place, Collections.min(offsets.values())));
+    return ends;
+  }
+
+  @Override
+  public boolean isReceiving() {
+    return isReceiving && relay.client().hearsRelay();
+  }
+
+  @Override
+  public Fetched fetch(Map<Place, Long> from, Duration atMost) {
+    if (open == null || !from.equals(asked)) {
+      cancel();
+      asked = from;
+      open = new FutureTask<>(() -> poll(from));
+      Thread.ofVirtual().name("relay-poll").start(open);
+    }
+    try {
+      Fetched fetched = open.get(atMost.toMillis(), TimeUnit.MILLISECONDS);
+      open = null;
+      lag = fetched.lag();
+      return fetched;
+    } catch (TimeoutException e) {
+      return new Fetched(List.of(), from, lag);
+    } catch (ExecutionException e) {
+      open = null;
+      throw e.getCause() instanceof RuntimeException failure
+          ? failure
+          : new IllegalStateException(e.getCause());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptException(e);
+    }
+  }
+
+  private Fetched poll(Map<Place, Long> from) throws InterruptedException {
+    int wait = Wire.MAX_WAIT_SECONDS;
+    long start = System.nanoTime();
+    CountDownLatch calm = relay.calm();
+    try {
+      Wire.Index index = index(from, wait);
+      isReceiving = !index.named().isEmpty();
+      boolean isIdle = index.fetched().lag() == 0 && index.fetched().next().equals(from);
+      // Only these readers stay while no run is open.
+      if (isIdle
+          && from.keySet().stream()
+              .allMatch(at -> at.topic() == Topic.RUNS || at.topic() == Topic.ROUNDS)
+          && System.nanoTime() - start > TimeUnit.SECONDS.toNanos(wait - 1)) {
+        var _ = calm.await(MAX_CALM_MINUTES, TimeUnit.MINUTES);
+      }
+      return relay.downloads().complete(index).orElse(new Fetched(List.of(), from, 1));
+    } finally {
+      isReceiving = false;
+    }
+  }
+
+  private Wire.Index index(Map<Place, Long> from, int wait) {
+    String run = runId.map(id -> "&run=" + id).orElse("");
+    Request request = Request.get("/v1/index?from=" + Wire.text(from) + "&wait=" + wait + run);
+    var answer =
+        relay.client().download(request.waiting(Duration.ofSeconds(wait)), _ -> isReceiving = true);
+    return Wire.index(answer.body(), answer.isWhole(), from);
+  }
+
+  private void cancel() {
+    if (open != null) {
+      open.cancel(true);
+      open = null;
+    }
+  }
+
+  @Override
+  public void close() {
+    cancel();
+  }
+}
