@@ -1,12 +1,12 @@
 package io.coppice.aggregator;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.aggregator.task.TaskSetup;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Architecture;
@@ -139,7 +139,13 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
     join(run.getRunId(), agents.length == 0 ? new String[] {"c", "a", "b"} : agents);
   }
 
+  /** States the lengths and limits as the planner does, and defines the run. */
   public void define(TrainingRun run) {
+    defineAsStated(
+        DefinitionValidator.problems(run).isEmpty() ? TrainingPlan.withUpdateRules(run) : run);
+  }
+
+  void defineAsStated(TrainingRun run) {
     runs.putIfAbsent(run.getRunId(), run);
     send(Topic.RUNS, run.getRunId(), serdes.runs, run);
   }
@@ -351,7 +357,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   public static TrainingRun run(String runId) {
     TrainingRun.Builder run =
         Definitions.run(runId)
-            .setArchitecture(new Architecture("logistic", List.of(1, 2, 2), 2))
+            .setArchitecture(new Architecture("logistic", List.of(1, 2, 2), 2, null))
             .setTraining(Definitions.training(4, 10, 0.1, 1.0))
             .setRounds(3)
             .setParticipation(new Participation(3, 2, DEADLINE, null))
@@ -361,7 +367,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
             .setCost(new CostCoefficients("test", 1.0, 1.0, List.of(1.0), null));
     run.getPruning().setPolicy("none");
     run.getPruning().setReconfigureEvery(1);
-    return run.build();
+    return TrainingPlan.withUpdateRules(run.build());
   }
 
   public static InitialPruning initialPruning() {

@@ -1,9 +1,9 @@
 package io.coppice.agent;
 
-import io.coppice.engine.Network;
 import io.coppice.common.model.ParameterLayout;
-import io.coppice.run.EvaluationRecords;
+import io.coppice.engine.Network;
 import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundEvaluated;

@@ -1,17 +1,17 @@
 package io.coppice.agent;
 
 import io.coppice.common.user.UserError;
-import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.SchemaStore;
 import io.coppice.consent.Terms;
-import io.coppice.run.AgentData;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.AgentData;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -128,9 +128,10 @@ public final class AgentProgram extends Program {
 
   Terms terms() {
     Optional<String> definition = consent.read();
-    Budget.Limit limit =
+    PrivacyBudget.Limit limit =
         UserError.reading(
-            "--max-epsilon", () -> Budget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
+            "--max-epsilon",
+            () -> PrivacyBudget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
     boolean isImplied = partners != null || !keepers.isEmpty() || limit.always();
     if (isImplied && privacy == Demand.any) {
       throw UserError.badInput(

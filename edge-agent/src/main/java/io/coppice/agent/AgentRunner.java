@@ -1,9 +1,8 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.RunContext;
 import io.coppice.service.RestartingWorker;
 import java.util.Optional;

@@ -1,13 +1,13 @@
 package io.coppice.agent;
 
 import io.coppice.consent.DefinitionRefusal;
-import io.coppice.schemas.RunContext;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
+import io.coppice.schemas.RunContext;
 import io.coppice.service.Health;
 import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
@@ -79,17 +79,30 @@ public final class AgentService extends RunService {
 
   @Override
   protected List<RestartingWorker<?>> workers(RunDefinition run) {
-return Plans.of(run).map(this::workersOf).orElseGet(() -> refuse(run));
-}
+    return TrainingPlans.of(run).map(this::workersOf).orElseGet(() -> refuse(run));
+  }
 
-private List<RestartingWorker<?>> refuse(RunDefinition run) {
-String id = identity.agentId();
-boolean isNamed = run.definition().getTrustedKeys() == null || run.trustedKey(id).isPresent();
-if (!isNamed || !(wanted.isEmpty() || wanted.contains(run.id()))) { return List.of(); }
-return List.of(new RestartingWorker<>(id, () -> RunContext.ofAgent(id), () -> new DefinitionRefusal(log, run, EdgeAgent.transactionalId(log, identity, run), id, identity.key().pair().getPrivate()), failures));
-}
+  private List<RestartingWorker<?>> refuse(RunDefinition run) {
+    String id = identity.agentId();
+    boolean isNamed = run.definition().getTrustedKeys() == null || run.trustedKey(id).isPresent();
+    if (!isNamed || !(wanted.isEmpty() || wanted.contains(run.id()))) {
+      return List.of();
+    }
+    return List.of(
+        new RestartingWorker<>(
+            id,
+            () -> RunContext.ofAgent(id),
+            () ->
+                new DefinitionRefusal(
+                    log,
+                    run,
+                    EdgeAgent.transactionalId(log, identity, run),
+                    id,
+                    identity.key().pair().getPrivate()),
+            failures));
+  }
 
-private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
+  private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
     if (!wanted.isEmpty()) {
       boolean isPart =
           wanted.stream()
@@ -97,7 +110,7 @@ private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
                   id ->
                       run.precedes(id)
                           && !wasFinished(run)
-                          && isOnlyAttempt(run, id, Plans.all(log), this::endedEmpty));
+                          && isOnlyAttempt(run, id, TrainingPlans.all(log), this::endedEmpty));
       return wanted.contains(run.id()) || isPart ? List.of(runner(run)) : List.of();
     }
     if (run.definition().getTrustedKeys() != null && run.trustedKey(identity.agentId()).isEmpty()) {

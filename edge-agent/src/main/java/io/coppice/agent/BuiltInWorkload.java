@@ -1,18 +1,17 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.RunFacts;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.EvaluationRecords;
-import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;

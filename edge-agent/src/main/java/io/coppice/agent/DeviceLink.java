@@ -1,11 +1,10 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;

@@ -1,20 +1,15 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
 import io.coppice.consent.ConsentDecision;
 import io.coppice.consent.RunFacts;
 import io.coppice.learning.training.CostProfiler;
-import io.coppice.pruning.CostModel;
-import io.coppice.run.ClientUpdate;
-import io.coppice.run.ClientWork;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.Values;
 import io.coppice.protocol.ledger.AgentDuty;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
@@ -23,14 +18,19 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.SharedLedger;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.protocol.log.UpdateRecords;
-import io.coppice.run.model.FoldedRound;
-import io.coppice.run.model.RunFollower;
-import io.coppice.run.model.SharedFollower;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.StartModel;
+import io.coppice.pruning.CostModel;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.RunFollower;
+import io.coppice.run.model.SharedFollower;
 import io.coppice.run.view.Absence;
-import io.coppice.protocol.ledger.EventText;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Basis;
@@ -261,7 +261,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
     cost = profile == null ? run.cost() : run.cost("measured by " + identity.agentId(), profile);
     try (TransactionalWriter openWriter =
             new TransactionalWriter(
-                log.cluster(), transactionalId(log, identity, run), run.id(), UploadTime.of(run, link));
+                log.cluster(),
+                transactionalId(log, identity, run),
+                run.id(),
+                UploadTime.of(run, link));
         SharedFollower openFollower = device.follow(followed, run, new Watcher());
         ClientWork openWork = data.work()) {
       writer = openWriter;

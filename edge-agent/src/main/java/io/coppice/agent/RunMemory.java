@@ -1,9 +1,8 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AbsenceReason;
 import java.util.HashMap;
 import java.util.List;

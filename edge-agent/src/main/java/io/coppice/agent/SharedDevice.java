@@ -1,14 +1,13 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.engine.WarmUp;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.run.Device;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.Device;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import java.time.Duration;
@@ -133,8 +132,7 @@ public final class SharedDevice implements Device {
   }
 
   @Override
-  public <V> V train(TrainingPlan run, Function<LocalTrainer, V> work)
-      throws InterruptedException {
+  public <V> V train(TrainingPlan run, Function<LocalTrainer, V> work) throws InterruptedException {
     Shape shape = new Shape(run);
     return compute(
         () -> {

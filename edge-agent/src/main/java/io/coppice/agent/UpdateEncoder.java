@@ -1,13 +1,12 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.run.ClientUpdate;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
-import io.coppice.run.Values;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.Blinder;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ShardKind;

@@ -1,7 +1,6 @@
 package io.coppice.agent;
 
 import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import java.time.Duration;
 
 /**

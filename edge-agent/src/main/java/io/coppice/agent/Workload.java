@@ -1,12 +1,11 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.consent.PartnerData;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.function.Consumer;

@@ -1,6 +1,5 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
@@ -10,8 +9,8 @@ import io.coppice.planner.Overrides;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Signatures;
 import java.security.KeyPair;

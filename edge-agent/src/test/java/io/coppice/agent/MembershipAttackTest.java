@@ -1,23 +1,22 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.data.Dataset;
 import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.model.Mask;
+import io.coppice.data.Dataset;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.run.AgentData;
-import io.coppice.run.ClientWork;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ShardKind;

@@ -1,6 +1,5 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.DataSpec;
@@ -9,7 +8,7 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.testing.Definitions;
 import java.util.List;
 import java.util.Optional;

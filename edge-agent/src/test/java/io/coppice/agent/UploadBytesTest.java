@@ -1,14 +1,13 @@
 package io.coppice.agent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
-import io.coppice.run.ClientUpdate;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.Values;
 import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
@@ -140,7 +139,7 @@ class UploadBytesTest {
             .size();
     TrainingRun.Builder run =
         Definitions.run("demo-20261123-120000")
-            .setArchitecture(new Architecture(network, List.of(1, 28, 28), classes))
+            .setArchitecture(new Architecture(network, List.of(1, 28, 28), classes, null))
             .setShardValues(65_536)
             .setCost(new CostCoefficients("test", 1.0, 1.0, Collections.nCopies(layers, 1.0), null))
             .setEncoding(new Encodings(delta, importance, TensorEncoding.FLOAT32, 0));

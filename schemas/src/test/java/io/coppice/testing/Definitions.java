@@ -12,11 +12,15 @@ import io.coppice.schemas.Participation;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.TensorLayout;
+import io.coppice.schemas.TensorRole;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.TrustedRecords;
+import io.coppice.schemas.UpdateRules;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 
 /** Valid run definitions, of which a test changes the settings that it is about. */
@@ -42,7 +46,7 @@ public final class Definitions {
         .setRunId(id)
         .setCreatedAt(Instant.EPOCH)
         .setSeed(1)
-        .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 3))
+        .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 3, null))
         .setLoss(Loss.BCE_WITH_LOGITS)
         .setTraining(training(5, 20, 0.1, 0.5))
         .setRounds(10)
@@ -61,7 +65,24 @@ public final class Definitions {
             new Encodings(
                 TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, 0))
         .setShardValues(4_000)
-        .setCheckpointEvery(5);
+        .setCheckpointEvery(5)
+        .setUpdates(updates());
+  }
+
+  /**
+   * What {@code fedavg} states for {@link #run}. A test that changes its training must state them
+   * again.
+   */
+  private static UpdateRules updates() {
+    List<Integer> widths = List.of(16, 300, 100, 3);
+    List<TensorLayout> tensors = new ArrayList<>();
+    for (int l = 1; l < widths.size(); l++) {
+      tensors.add(
+          new TensorLayout(
+              "fc" + l, TensorRole.WEIGHT, List.of(widths.get(l), widths.get(l - 1)), true));
+      tensors.add(new TensorLayout("fc" + l, TensorRole.BIAS, List.of(widths.get(l)), false));
+    }
+    return new UpdateRules(tensors, List.of(), 0, 100L, 15.0, null, true, false);
   }
 
   /** An agent that a run trusts. */

@@ -1,6 +1,5 @@
 package io.coppice.aggregator.rounds;
 
-import io.coppice.protocol.definition.DefinitionRules;
 import static io.coppice.aggregator.records.InputRecords.MAX_KEY_BYTES;
 import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -15,6 +14,7 @@ import io.coppice.aggregator.task.TaskProcessor;
 import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunProgress;
@@ -346,8 +346,7 @@ public final class RoundCoordinator extends TaskProcessor {
       }
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
-    Optional<String> fault =
-        DefinitionRules.fault(run);
+    Optional<String> fault = DefinitionRules.fault(run);
     if (fault.isPresent()) {
       throw unusable(RejectReason.MALFORMED, "%s", fault.get());
     }

@@ -1,6 +1,5 @@
 package io.coppice.aggregator.rounds;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.aggregator.AggregatorDriver.RUN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,7 +8,6 @@ import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MockTask;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.task.TaskStore;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.OutOfOrderException;
 import io.coppice.protocol.ledger.Participant;
 import io.coppice.protocol.ledger.Phase;
@@ -17,6 +15,7 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.ledger.Status;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;

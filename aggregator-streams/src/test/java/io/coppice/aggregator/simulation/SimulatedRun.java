@@ -1,6 +1,5 @@
 package io.coppice.aggregator.simulation;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -17,15 +16,16 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.protocol.log.UpdateRecords;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.protocol.privacy.StartModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
-import io.coppice.protocol.privacy.FixedPoint;
-import io.coppice.protocol.privacy.RunKeys;
-import io.coppice.protocol.privacy.StartModel;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Basis;

@@ -1,7 +1,5 @@
 package io.coppice.aggregator.simulation;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.aggregator.AggregatorDriver.DEADLINE;
 import static io.coppice.aggregator.simulation.SimulatedLog.SERDES;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -15,9 +13,10 @@ import io.coppice.aggregator.task.RawRecord;
 import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Topic;
@@ -137,7 +136,8 @@ final class Simulation {
       audits.add(audit(run, closedBefore.getOrDefault(run.run.id(), "")));
       assertThat(audits.getLast().finished()).as(run.run.id() + " is verified to its end").isTrue();
     }
-    for (TrainingPlan other : Plans.all(log).stream().filter(r -> r.id().startsWith("odd")).toList()) {
+    for (TrainingPlan other :
+        TrainingPlans.all(log).stream().filter(r -> r.id().startsWith("odd")).toList()) {
       Verification audit = new RunVerifier(log, other, options(""), _ -> {}).verify();
       assertThat(audit.violation().map(Throwable::getMessage))
           .as("audit of " + other.id())

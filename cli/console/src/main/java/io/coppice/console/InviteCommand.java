@@ -2,12 +2,12 @@ package io.coppice.console;
 
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
-import io.coppice.host.Roster;
+import io.coppice.host.Members;
 import io.coppice.host.Withdrawal;
-import io.coppice.relay.Coalition;
-import io.coppice.relay.Partners.Partner;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.Invitation;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.Partners.Partner;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -73,7 +73,7 @@ final class InviteCommand extends Subcommand {
       write(coalition);
     }
     if (again) {
-      openLog().ifPresent(log -> Roster.stranded(coalition, log).forEach(notes()::println));
+      openLog().ifPresent(log -> Members.stranded(coalition, log).forEach(notes()::println));
     }
   }
 
@@ -104,7 +104,7 @@ final class InviteCommand extends Subcommand {
     Optional<EventLog> log = openLog();
     boolean hasContinued =
         log.isPresent() && new Withdrawal(coalition, cluster(), out).continueRuns(log.get(), names);
-    log.ifPresent(open -> Roster.stranded(coalition, open).forEach(out::println));
+    log.ifPresent(open -> Members.stranded(coalition, open).forEach(out::println));
     if (!unknown.isEmpty() && !hasContinued) {
       throw UserError.badInput("Nobody has invited " + unknown.getFirst() + ".");
     }

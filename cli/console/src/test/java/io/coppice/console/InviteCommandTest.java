@@ -2,8 +2,8 @@ package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.relay.Coalition;
 import io.coppice.protocol.relay.Invitation;
+import io.coppice.relay.Coalition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

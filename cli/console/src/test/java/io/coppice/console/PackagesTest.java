@@ -1,6 +1,5 @@
 package io.coppice.console;
 
-import io.coppice.run.TrainingPlan;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static java.util.stream.Collectors.groupingBy;
@@ -12,7 +11,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.coppice.run.Algorithm;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,7 +68,7 @@ class PackagesTest {
     noClasses()
         .that()
         .haveNameMatching(
-            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|Agreement|TimingRisks|RunConsent|Budget|CohortHistory)\\b.*")
+            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|Agreement|TimingRisks|RunConsent|PrivacyBudget|CohortHistory)\\b.*")
         .should()
         .dependOnClassesThat()
         .haveNameMatching(

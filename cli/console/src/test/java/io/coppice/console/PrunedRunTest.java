@@ -1,7 +1,5 @@
 package io.coppice.console;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.withinPercentage;
@@ -10,10 +8,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordSource;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
@@ -75,7 +74,7 @@ class PrunedRunTest {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
         PageServer page = PageServer.local(EventLog.of(cluster.config()))) {
       EventLog log = EventLog.of(cluster.config());
-      TrainingPlan run = Plans.all(log).getLast();
+      TrainingPlan run = TrainingPlans.all(log).getLast();
       assertThat(savings.at("/rows/0/pruned").asLong())
           .isCloseTo(uploadedBytes(log, run), withinPercentage(8));
       try (InputStream shown =

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.Target;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;

@@ -1,8 +1,8 @@
 package io.coppice.serving;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.data.table.AvroRows;
+import io.coppice.data.table.reading.AvroRows;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.serving.TopicSnapshot.Rows;
 import java.nio.ByteBuffer;

@@ -1,10 +1,9 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Outliers;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;

@@ -1,10 +1,9 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.encoding.Encoding;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CheckpointShard;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

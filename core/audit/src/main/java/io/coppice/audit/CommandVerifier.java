@@ -1,10 +1,9 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;

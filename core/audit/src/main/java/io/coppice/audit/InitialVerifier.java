@@ -1,11 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;

@@ -1,6 +1,5 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.ClosedRound.Rejection;
 import io.coppice.common.Failures;
 import io.coppice.protocol.RunDefinition;
@@ -12,6 +11,7 @@ import io.coppice.protocol.ledger.ShortLedger;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;

@@ -1,19 +1,18 @@
 package io.coppice.audit;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LogKeys;
@@ -88,8 +87,7 @@ public final class Lineage {
    * only after {@link #fault} has found nothing, unless all their owners trust the operator's
    * weights. These signatures stay in the log when runs are archived.
    */
-  public static boolean isConfirmedByKeepers(
-      EventLog log, TrainingPlan run, TrainingPlan earlier) {
+  public static boolean isConfirmedByKeepers(EventLog log, TrainingPlan run, TrainingPlan earlier) {
     if (run.hasDifferentialPrivacy() || faultOfLedger(log, run, earlier).isPresent()) {
       return false;
     }
@@ -119,7 +117,7 @@ public final class Lineage {
       throws InterruptedException {
     TrainingPlan oldest = run;
     for (String id : run.lineage(source.runs()).stream().skip(1).toList()) {
-      Optional<TrainingPlan> earlier = source.find(Optional.of(id)).flatMap(Plans::of);
+      Optional<TrainingPlan> earlier = source.find(Optional.of(id)).flatMap(TrainingPlans::of);
       if (earlier.isEmpty()
           || check(source, oldest, earlier.get(), Updates.ALL, RunVerifier.Options.DEFAULT_THREADS)
               .isPresent()) {
@@ -158,7 +156,8 @@ public final class Lineage {
     if (from == null) {
       return Optional.empty();
     }
-    Optional<TrainingPlan> earlier = source.find(Optional.of(from.getRun())).flatMap(Plans::of);
+    Optional<TrainingPlan> earlier =
+        source.find(Optional.of(from.getRun())).flatMap(TrainingPlans::of);
     String result =
         earlier.isEmpty()
             ? "not checked: that run is not here"
@@ -220,8 +219,7 @@ public final class Lineage {
         .orElseThrow(() -> new IllegalArgumentException("its round " + round + " is not closed"));
   }
 
-  private static Optional<EarlierRound> closed(
-      EvidenceSource source, TrainingPlan run, int round) {
+  private static Optional<EarlierRound> closed(EvidenceSource source, TrainingPlan run, int round) {
     try (LedgerVerifier ledger = new LedgerVerifier(source, run)) {
       for (var next = ledger.next(); next.isPresent(); next = ledger.next()) {
         if (next.get().round() == round) {

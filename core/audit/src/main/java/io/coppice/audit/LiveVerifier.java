@@ -1,10 +1,9 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.TrainingPlan;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 

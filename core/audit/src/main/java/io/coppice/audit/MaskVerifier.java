@@ -1,12 +1,11 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;

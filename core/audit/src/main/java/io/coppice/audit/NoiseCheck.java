@@ -1,10 +1,9 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.RoundClosed;
 import java.util.List;

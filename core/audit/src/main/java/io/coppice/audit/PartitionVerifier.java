@@ -1,9 +1,7 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.ledger.Outliers;
 import io.coppice.protocol.ledger.PartitionShards;
@@ -11,6 +9,7 @@ import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;

@@ -1,11 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Failures;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.util.List;

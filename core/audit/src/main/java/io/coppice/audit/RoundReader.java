@@ -1,10 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.schemas.AggregateShard;

@@ -1,19 +1,19 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.AggregateVerifier.Aggregates;
 import io.coppice.common.Diagnostic;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.protocol.privacy.StartModel;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
-import io.coppice.protocol.privacy.StartModel;
 import io.coppice.run.view.Outages;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;

@@ -1,6 +1,5 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.ClosedRound.Rejection;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.RunDefinition;
@@ -9,6 +8,7 @@ import io.coppice.protocol.ledger.Agent;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;

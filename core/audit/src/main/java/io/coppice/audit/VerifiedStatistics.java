@@ -1,17 +1,16 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.algorithm.SumAlgorithm;
-import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.schemas.Digests;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,12 +1,11 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.encoding.Encoding;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;

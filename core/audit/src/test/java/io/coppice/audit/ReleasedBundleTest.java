@@ -1,13 +1,12 @@
 package io.coppice.audit;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.run.Algorithm;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.Algorithm;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;

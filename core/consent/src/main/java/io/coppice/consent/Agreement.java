@@ -1,11 +1,10 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.annotation.JsonAlias;
 import io.coppice.data.DataSpec;
-import io.coppice.data.table.SchemaDifference;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.engine.nn.LayerSpec;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;

@@ -1,7 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.Diagnostic;
@@ -9,13 +7,14 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
-import io.coppice.data.table.ExpectedSchema;
-import io.coppice.data.table.SchemaDifference;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.data.table.schema.ExpectedSchema;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.RelayTransport;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import java.nio.file.Path;
@@ -250,7 +249,7 @@ public final class ConsentPolicy {
     PartnerHome home = home().orElseThrow();
     return new NoiseTerms(
         home.noise(),
-        home.limit().map(Budget.Limit::epsilon).orElse((double) NoiseTerms.DEFAULT_LIMIT),
+        home.limit().map(PrivacyBudget.Limit::epsilon).orElse((double) NoiseTerms.DEFAULT_LIMIT),
         store.budget().releasing(id -> !open.contains(id)).common(isPerPerson),
         isPerPerson);
   }
@@ -298,7 +297,8 @@ public final class ConsentPolicy {
       Set<Partner> gone =
           before.sets().missingFrom(PartnerSets.joined(relay.partners().lines().toList()));
       gone.removeIf(
-          partner -> Plans.all(log).stream().anyMatch(run -> PartnerSets.isDirect(partner, run)));
+          partner ->
+              TrainingPlans.all(log).stream().anyMatch(run -> PartnerSets.isDirect(partner, run)));
       if (!gone.isEmpty()) {
         remember(PartnerSets.Word.GONE, gone);
       }
@@ -326,7 +326,8 @@ public final class ConsentPolicy {
   private synchronized RunFacts.Start link(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {
     if (!starts.containsKey(run.digest())) {
-      Optional<TrainingPlan> earlier = Plans.find(log, run.continuesFrom().map(EarlierRound::getRun));
+      Optional<TrainingPlan> earlier =
+          TrainingPlans.find(log, run.continuesFrom().map(EarlierRound::getRun));
       if (earlier.isEmpty()) {
         return RunFacts.Start.UNCHECKED;
       }
@@ -336,7 +337,7 @@ public final class ConsentPolicy {
               : Lineage.fault(log, run, earlier.get());
       List<String> series = earlier.get().lineage(log.runs());
       boolean isPublic =
-          Plans.find(log, Optional.of(series.getLast()))
+          TrainingPlans.find(log, Optional.of(series.getLast()))
               .filter(one -> KnownNetwork.hasPublicStart(one.definition()))
               .isPresent();
       starts.put(
@@ -350,14 +351,14 @@ public final class ConsentPolicy {
   /** Keepers check no weights of a run with noise, so the agent follows the links itself. */
   private RunFacts.Ancestry ancestry(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {
-    Budget budget = store.budget();
+    PrivacyBudget budget = store.budget();
     if (budget.hasSpent(run) || state.runs().allows(run)) {
       return RunFacts.Ancestry.AGREED;
     }
     TrainingPlan oldest = run;
     for (String id : run.lineage(log.runs()).stream().skip(1).toList()) {
       TrainingPlan earlier =
-          Plans.find(log, Optional.of(id)).filter(TrainingPlan::isPrivate).orElse(null);
+          TrainingPlans.find(log, Optional.of(id)).filter(TrainingPlan::isPrivate).orElse(null);
       if (earlier == null || !links.holds(log, oldest, earlier)) {
         return RunFacts.Ancestry.UNVERIFIED;
       }
@@ -393,7 +394,7 @@ public final class ConsentPolicy {
         || state.preprocessing().entries().isEmpty()) {
       return Optional.empty();
     }
-    for (TrainingPlan earlier : Plans.all(log).reversed()) {
+    for (TrainingPlan earlier : TrainingPlans.all(log).reversed()) {
       // With other partners or keepers, the operator could have invented all sums.
       if (earlier.precedes(run.id())
           && earlier.partners().equals(run.partners())

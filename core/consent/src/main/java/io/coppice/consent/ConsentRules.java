@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.ConsentDecision.Ask;
@@ -8,12 +7,12 @@ import io.coppice.consent.ConsentDecision.Join;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.ConsentDecision.Refuse;
 import io.coppice.consent.ConsentDecision.Subject;
-import io.coppice.data.table.ExpectedSchema;
-import io.coppice.data.table.SchemaDifference;
+import io.coppice.data.table.schema.ExpectedSchema;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.planner.Recipe;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.schemas.AbsenceReason;
@@ -516,7 +515,7 @@ public final class ConsentRules {
    * without a question.
    */
   private Optional<ConsentDecision> histograms(RunFacts.Data data) {
-    Budget budget = state.budget().releasing(data.endedRuns()::contains);
+    PrivacyBudget budget = state.budget().releasing(data.endedRuns()::contains);
     List<String> earlier = budget.isFree(run) ? List.of() : budget.freeRuns(data.cohort());
     if (isAsked()) {
       Set<RunConsent.Concern> concerns =
@@ -564,7 +563,7 @@ public final class ConsentRules {
       return Optional.empty();
     }
     boolean isPerPerson = data.schema().filter(ExpectedSchema::hasIdentifier).isPresent();
-    Budget changed = state.budget().reserve(run, data.endedRuns(), isPerPerson);
+    PrivacyBudget changed = state.budget().reserve(run, data.endedRuns(), isPerPerson);
     double needed = changed.needed(run);
     if (!changed.hasSpent(run)) { // one question should cover statistics and their training
       needed += run.algorithm().muSquaredOfTraining(run);
@@ -594,7 +593,7 @@ public final class ConsentRules {
     if (run.preparesNoiselessTraining() && mayBeFree()) {
       return spendFree(keepers);
     }
-    Budget changed = state.budget().spend(run, keepers, round);
+    PrivacyBudget changed = state.budget().spend(run, keepers, round);
     boolean isPaid = changed.isPerPerson(run) && changed.isWithin(state.budget(), run);
     Optional<ConsentDecision> refusal =
         excess(changed, isPaid ? changed.needed(run) : changed.common(false));
@@ -608,7 +607,7 @@ public final class ConsentRules {
     return terms.limit().filter(limit -> muSquared <= limit.muSquared()).isPresent();
   }
 
-  private Optional<ConsentDecision> excess(Budget budget, double needed) {
+  private Optional<ConsentDecision> excess(PrivacyBudget budget, double needed) {
     return terms
         .limit()
         .map(limit -> budget.excess(run, needed, limit))

@@ -17,7 +17,7 @@ public record ConsentState(
     Set<String> lostRuns,
     PreprocessingConsent preprocessing,
     RunConsent runs,
-    Budget budget,
+    PrivacyBudget budget,
     boolean isWithdrawn) {
 
   /** The state of a partner without a past. */
@@ -28,7 +28,7 @@ public record ConsentState(
         Set.of(),
         new PreprocessingConsent(Map.of()),
         RunConsent.EMPTY,
-        Budget.UNUSED,
+        PrivacyBudget.UNUSED,
         false);
   }
 
@@ -40,7 +40,7 @@ public record ConsentState(
     return new ConsentState(terms, sets, lostRuns, changed, runs, budget, isWithdrawn);
   }
 
-  ConsentState with(Budget changed) {
+  ConsentState with(PrivacyBudget changed) {
     return new ConsentState(terms, sets, lostRuns, preprocessing, runs, changed, isWithdrawn);
   }
 

@@ -11,7 +11,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.common.Caches;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
-import io.coppice.data.table.SchemaDifference;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.protocol.RefusedException;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
@@ -66,7 +66,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
         RollbackDetector.lostRuns(own),
         preprocessing,
         runs(own),
-        Budget.UNUSED,
+        PrivacyBudget.UNUSED,
         own.hasWithdrawn() || preprocessing.hasWithdrawal());
   }
 
@@ -125,8 +125,8 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   /**
    * @throws RefusedException if the file is damaged or unreadable
    */
-  Budget budget() {
-    return budgetFile.map(file -> read(file, Budget::parse)).orElse(Budget.UNUSED);
+  PrivacyBudget budget() {
+    return budgetFile.map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
   }
 
   /**

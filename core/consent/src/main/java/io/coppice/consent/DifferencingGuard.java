@@ -9,6 +9,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.schema.TableReview;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.ContentDigest;
 import java.net.URLDecoder;
@@ -232,7 +233,7 @@ public final class DifferencingGuard {
   private static List<String> columns(Dataset data) {
     return TableSamples.of(data)
         .filter(_ -> data.hasClasses())
-        .map(table -> table.usedColumns(data.labelled()).stream().sorted().toList())
+        .map(table -> TableReview.usedColumns(table, data.labelled()).stream().sorted().toList())
         .orElse(data.features());
   }
 

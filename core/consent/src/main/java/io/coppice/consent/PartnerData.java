@@ -1,9 +1,8 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.data.table.ExpectedSchema;
+import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.util.Optional;
 
 /** Gives an agent its data whenever it joins a run. Several runs may ask at the same time. */

@@ -322,7 +322,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return storedNoise()
         .orElseGet(
             () ->
-                storedLimit().filter(Budget.Limit::always).isPresent()
+                storedLimit().filter(PrivacyBudget.Limit::always).isPresent()
                     ? Need.REQUIRED
                     : Need.OPTIONAL);
   }
@@ -363,19 +363,20 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /** Empty if the owner has been asked neither for a limit, nor whether runs need noise. */
-  public Optional<Budget.Limit> limit() {
+  public Optional<PrivacyBudget.Limit> limit() {
     return storedLimit()
-        .map(Budget.Limit::epsilon)
+        .map(PrivacyBudget.Limit::epsilon)
         .or(() -> storedNoise().map(_ -> (double) NoiseTerms.DEFAULT_LIMIT))
-        .map(epsilon -> new Budget.Limit(epsilon, noise() != Need.OPTIONAL));
+        .map(epsilon -> new PrivacyBudget.Limit(epsilon, noise() != Need.OPTIONAL));
   }
 
-  private Optional<Budget.Limit> storedLimit() {
+  private Optional<PrivacyBudget.Limit> storedLimit() {
     return lines(MAX_EPSILON).stream()
         .findFirst()
         .map(
             line ->
-                UserError.reading(file(MAX_EPSILON).toString(), () -> Budget.Limit.parse(line)));
+                UserError.reading(
+                    file(MAX_EPSILON).toString(), () -> PrivacyBudget.Limit.parse(line)));
   }
 
   /**
@@ -385,7 +386,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * @throws IllegalArgumentException if this is no limit
    */
   public void rememberLimit(String text) {
-    Budget.Limit limit = Budget.Limit.parse(text);
+    PrivacyBudget.Limit limit = PrivacyBudget.Limit.parse(text);
     if (limit.always() || !limit.isFinite()) {
       rememberNoise(limit.always());
     } else if (noise() == Need.REQUIRED) {

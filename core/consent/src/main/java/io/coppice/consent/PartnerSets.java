@@ -1,7 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
@@ -169,7 +169,7 @@ public record PartnerSets(List<Answer> answers) {
   }
 
   /** A partner next to the brokers has agents with keys of their own. No relay lists it. */
-  static boolean isDirect(Partner partner, RunDefinition run) {
+  static boolean isDirect(Partner partner, TrainingPlan run) {
     return run.definition().getTrustedKeys() != null
         && run.partners().contains(partner)
         && run.definition().getTrustedKeys().stream()
@@ -204,7 +204,7 @@ public record PartnerSets(List<Answer> answers) {
    * The operator could put this partner's name beside invented keys, or forge a run without its
    * keeper.
    */
-  public boolean isOwn(RunDefinition run, String partner) {
+  public boolean isOwn(TrainingPlan run, String partner) {
     return run.hasLayers()
         && run.isPrivate()
         && run.partnerKey(partner).isPresent()

@@ -1,9 +1,8 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -17,9 +16,9 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /**
- * Which runs with differential privacy each person has been in, so that a {@link Budget} counts per
- * person (individual privacy filters: Feldman and Zrnic, 2021). People are keyed hashes of their
- * identifiers, and stay listed after their rows are deleted. Not thread-safe.
+ * Which runs with differential privacy each person has been in, so that a {@link PrivacyBudget}
+ * counts per person (individual privacy filters: Feldman and Zrnic, 2021). People are keyed hashes
+ * of their identifiers, and stay listed after their rows are deleted. Not thread-safe.
  */
 /*
  * Whether a person takes part depends only on that person's own earlier runs, so it needs no noise
@@ -66,7 +65,8 @@ final class PersonBudgets {
    * @param present the people in the data, as {@code Dataset.person} names them
    * @param budget has reserved the run
    */
-  Set<Long> admit(TrainingPlan run, Set<Long> present, Budget budget, Budget.Limit limit) {
+  Set<Long> admit(
+      TrainingPlan run, Set<Long> present, PrivacyBudget budget, PrivacyBudget.Limit limit) {
     String digest = run.digest();
     if (!runs.contains(digest)) {
       if (budget.hasSpent(run)) {

@@ -1,15 +1,14 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.PlainText;
 import io.coppice.consent.Agreement.Answer;
 import io.coppice.consent.Agreement.Preprocessing;
 import io.coppice.consent.Agreement.Purpose;
 import io.coppice.data.DataSpec;
-import io.coppice.data.table.ExpectedSchema;
-import io.coppice.data.table.SchemaDifference;
+import io.coppice.data.table.schema.ExpectedSchema;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DataColumn;
 import io.coppice.schemas.DataDefinition;

@@ -6,7 +6,7 @@ import io.coppice.consent.Agreement.Purpose;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
-import io.coppice.data.table.ExpectedSchema;
+import io.coppice.data.table.schema.ExpectedSchema;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

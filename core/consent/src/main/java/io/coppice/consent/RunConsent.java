@@ -1,8 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.planner.Recipe;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import java.time.LocalDate;
 import java.util.EnumSet;
@@ -120,7 +119,7 @@ public record RunConsent(Map<String, Entry> entries) {
         case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
         case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
         case BUDGET ->
-            terms.limit().map(Budget.Limit::epsilon).orElse(0.0)
+            terms.limit().map(PrivacyBudget.Limit::epsilon).orElse(0.0)
                 < Double.parseDouble(neededLimit.orElseThrow());
       };
     }

@@ -1,8 +1,7 @@
 package io.coppice.consent;
 
+import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.run.TrainingPlan;
-import io.coppice.data.table.ExpectedSchema;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
 import java.time.LocalDate;

@@ -1,10 +1,9 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
-import io.coppice.data.table.ValidationSplit;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.data.partition.ValidationSplit;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import java.nio.ByteBuffer;
 import java.util.Optional;

@@ -1,7 +1,6 @@
 package io.coppice.consent;
 
 import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.Partner;
 import java.nio.ByteBuffer;
@@ -30,12 +29,12 @@ public record Terms(
     boolean trustsRecipes,
     Optional<String> definition,
     int samples,
-    Optional<Budget.Limit> limit,
+    Optional<PrivacyBudget.Limit> limit,
     Optional<List<String>> countingRuns) {
 
   /** Takes part in every run: for a trial, in which one person is everybody. */
   public static final Terms TRIAL =
-      new Terms(new Anybody(), true, Weights.ANY, true, Optional.of(Budget.Limit.NONE));
+      new Terms(new Anybody(), true, Weights.ANY, true, Optional.of(PrivacyBudget.Limit.NONE));
 
   /** With whom the owner trains. */
   public sealed interface Peers {}
@@ -79,7 +78,7 @@ public record Terms(
       boolean allowsOpenRuns,
       Weights weights,
       boolean trustsRecipes,
-      Optional<Budget.Limit> limit) {
+      Optional<PrivacyBudget.Limit> limit) {
     this(
         peers,
         allowsOpenRuns,
@@ -98,7 +97,7 @@ public record Terms(
 
   /** Whether runs need differential privacy, unless the owner makes an exception. */
   public boolean requiresNoise() {
-    return limit.filter(Budget.Limit::always).isPresent();
+    return limit.filter(PrivacyBudget.Limit::always).isPresent();
   }
 
   /** Whether the owner leaves the checks of a run to the keepers of other partners. */

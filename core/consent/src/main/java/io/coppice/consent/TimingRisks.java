@@ -1,11 +1,10 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

@@ -1,11 +1,10 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.TrainingPlan;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -47,8 +46,7 @@ public final class VerifiedLinks {
     return home.lines(DIRECTORY + "/" + run.digest()).contains(earlier.digest());
   }
 
-  boolean holds(EventLog log, TrainingPlan run, TrainingPlan earlier)
-      throws InterruptedException {
+  boolean holds(EventLog log, TrainingPlan run, TrainingPlan earlier) throws InterruptedException {
     return run.continuesFrom().isPresent() && holds(run, earlier, () -> check(log, run, earlier));
   }
 

@@ -1,24 +1,23 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Mask;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.data.table.SchemaDifference;
-import io.coppice.common.model.Mask;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.planner.Facts;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

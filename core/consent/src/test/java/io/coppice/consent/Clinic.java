@@ -1,8 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
+import io.coppice.data.Dataset;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
@@ -10,7 +9,7 @@ import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;

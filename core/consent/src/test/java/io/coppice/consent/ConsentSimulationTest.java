@@ -1,13 +1,12 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.consent.PartnerSets.Word;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -109,7 +108,7 @@ class ConsentSimulationTest {
                 false,
                 Terms.Weights.VERIFIED,
                 false,
-                Optional.of(new Budget.Limit(LIMIT, false))));
+                Optional.of(new PrivacyBudget.Limit(LIMIT, false))));
     private CohortHistory cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, Stream.of());
     private final Map<String, BitSet> joined = new HashMap<>();
     private final BitSet people = new BitSet();
@@ -237,7 +236,7 @@ class ConsentSimulationTest {
               Set.copyOf(lost),
               state.preprocessing(),
               reread(state.runs(), RunConsent.class),
-              Budget.parse(state.budget().text().lines().toList()),
+              PrivacyBudget.parse(state.budget().text().lines().toList()),
               state.isWithdrawn());
       cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, cohorts.lines());
       joined.clear();

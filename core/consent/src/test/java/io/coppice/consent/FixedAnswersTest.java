@@ -1,19 +1,18 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
-import io.coppice.data.table.ExpectedSchema;
+import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -69,7 +68,7 @@ class FixedAnswersTest {
             trustsRecipes,
             definition,
             samples,
-            Optional.of(Budget.Limit.NONE),
+            Optional.of(PrivacyBudget.Limit.NONE),
             countingRuns);
     ConsentDecision decision =
         ConsentRules.decide(TrainingPlan.of(defined, 0), ConsentState.of(terms), step);

@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,7 +9,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.planner.Facts;
 import io.coppice.planner.RunPlanner;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,11 +1,10 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.consent.RunConsent.Concern;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Partner;
 import io.coppice.testing.Definitions;

@@ -1,10 +1,9 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;

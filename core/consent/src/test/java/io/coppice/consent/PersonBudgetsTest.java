@@ -1,18 +1,17 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.common.model.Mask;
 import io.coppice.learning.training.LocalTrainer;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;

@@ -1,8 +1,8 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Mask;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
@@ -10,8 +10,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.ImageFit;
 import io.coppice.data.ImageFormat;
 import io.coppice.data.PixelScaling;
-import io.coppice.data.table.SchemaDifference;
-import io.coppice.common.model.Mask;
+import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
@@ -21,7 +20,7 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.consent.RunConsent.Concern.BUDGET;
 import static io.coppice.consent.RunConsent.Concern.BURST;
 import static io.coppice.consent.RunConsent.Concern.FRESH_START;
@@ -11,9 +10,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
@@ -75,7 +74,7 @@ class RunConsentTest {
     PartnerHome home = new PartnerHome("a", directory);
     home.rememberLimit("8 always");
     home.rememberLimit("12");
-    assertThat(home.limit()).contains(new Budget.Limit(12, true));
+    assertThat(home.limit()).contains(new PrivacyBudget.Limit(12, true));
   }
 
   @ParameterizedTest

@@ -1,9 +1,9 @@
 package io.coppice.engine;
 
-import io.coppice.engine.kernels.Kernels;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.LayerSpec;

@@ -1,7 +1,7 @@
 package io.coppice.engine;
 
-import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.common.model.Mask;
+import io.coppice.engine.kernels.GradientTarget;
 import java.util.Optional;
 
 /** A layer of a {@link Network}, bound to the feature maps that it reads and writes. */

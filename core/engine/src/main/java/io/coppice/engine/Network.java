@@ -2,10 +2,10 @@ package io.coppice.engine;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.engine.kernels.Kernels;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.LayerStack;
 import java.util.List;
 import java.util.function.Supplier;

@@ -1,7 +1,7 @@
 package io.coppice.engine;
 
-import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.common.model.Mask;
+import io.coppice.engine.kernels.GradientTarget;
 import java.util.Arrays;
 
 /** What normalisations have in common: tensors of one size, first a scale, then a bias. */

@@ -1,7 +1,7 @@
 package io.coppice.engine;
 
-import io.coppice.engine.kernels.Kernels;
 import io.coppice.common.model.Mask;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import java.time.Duration;

@@ -1,10 +1,10 @@
 package io.coppice.engine;
 
-import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.engine.kernels.Kernels;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.LayerSpec;
 import java.util.Arrays;
 import java.util.Optional;

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.engine.kernels.Kernels;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.engine.kernels.GradientTarget;
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Axis;

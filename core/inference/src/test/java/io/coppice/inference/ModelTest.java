@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -13,8 +15,6 @@ import io.coppice.data.PixelScaling;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

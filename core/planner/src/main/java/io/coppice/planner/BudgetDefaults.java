@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.MAX_PARAMETERS;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SHARE;
@@ -10,12 +9,13 @@ import io.coppice.common.user.UserError;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.solve.CuttableChannels;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;

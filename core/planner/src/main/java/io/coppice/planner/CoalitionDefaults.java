@@ -1,7 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.DEADLINE;
 import static io.coppice.run.settings.Settings.KEEPERS;
@@ -13,9 +11,8 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.settings.DefinitionValidator;
-import io.coppice.run.settings.Settings;
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ShardKind;
 import java.time.Duration;
 import java.util.List;

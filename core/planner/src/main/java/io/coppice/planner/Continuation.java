@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.AGENT_QUORUM;
@@ -43,13 +42,14 @@ import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
-import io.coppice.run.DeviceBudget;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.UnitPruning;

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.DataSettings.COLUMNS;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
@@ -11,15 +10,16 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.Problem;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
-import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Architecture;

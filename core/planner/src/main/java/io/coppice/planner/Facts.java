@@ -1,13 +1,12 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrustedKey;

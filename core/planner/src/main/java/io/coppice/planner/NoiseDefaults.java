@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
@@ -21,12 +20,12 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.Optional;

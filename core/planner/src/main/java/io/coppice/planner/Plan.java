@@ -1,12 +1,12 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.EPSILON;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.run.Algorithm;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.Algorithm;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.InitialModel;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.TrainingRun;

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.HALF_LIFE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
@@ -14,12 +13,13 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Choice;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;

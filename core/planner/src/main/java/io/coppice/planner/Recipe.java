@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LONG_SUMS;
@@ -14,10 +13,11 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;

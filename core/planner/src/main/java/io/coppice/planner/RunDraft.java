@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.AGENT_QUORUM;
 import static io.coppice.run.settings.Settings.ALGORITHM;
@@ -20,8 +19,8 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;

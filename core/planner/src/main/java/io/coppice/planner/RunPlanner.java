@@ -1,11 +1,10 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.EPSILON;
 import static io.coppice.run.settings.Settings.PRIVACY;
 
 import io.coppice.common.user.UserError;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;

@@ -1,9 +1,8 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 
 /** Cuts a small network into several shards, so that several aggregators share its sums. */
 final class ShardDefaults {

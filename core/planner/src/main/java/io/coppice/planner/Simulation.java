@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.protocol.definition.DefinitionRules;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
 
@@ -8,9 +7,9 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.run.Choice;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.Choice;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;
 import java.util.List;

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INPUT;
@@ -14,7 +13,7 @@ import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.Algorithm;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.BATCH;
 import static io.coppice.run.settings.Settings.CLASSES;
@@ -23,11 +22,12 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Loss;

@@ -1,14 +1,12 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Numbers;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
@@ -20,7 +18,7 @@ import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;

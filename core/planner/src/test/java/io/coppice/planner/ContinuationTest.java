@@ -1,21 +1,19 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.UnitPruning;

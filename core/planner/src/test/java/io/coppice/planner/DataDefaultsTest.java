@@ -1,7 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,8 +8,8 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;

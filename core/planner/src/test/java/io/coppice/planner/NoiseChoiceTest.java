@@ -1,15 +1,13 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.protocol.privacy.GaussianAccountant.muSquared;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.NoiseTerms.Need;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
 import java.security.KeyPair;

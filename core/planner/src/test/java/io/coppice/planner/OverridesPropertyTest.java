@@ -1,13 +1,12 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.coppice.common.user.UserError;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;

@@ -1,22 +1,21 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.user.UserError;
-import io.coppice.data.DataSpec;
-import io.coppice.data.Feature;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
@@ -294,7 +293,7 @@ class OverridesTest {
         run("model: {file: cnn1d_sensor.onnx}\nrounds: 3", NETWORKS.resolve("run.yaml"));
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture())
-        .isEqualTo(new Architecture("cnn1d_sensor", List.of(6, 1, 100), 4));
+        .isEqualTo(new Architecture("cnn1d_sensor", List.of(6, 1, 100), 4, null));
     TrainingPlan definition = TrainingPlan.of(run, 0);
     assertThat(definition.layout()).isEqualTo(definition.architecture().layout());
     assertThat(definition.layout().size()).isEqualTo(9236);

@@ -1,10 +1,9 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;

@@ -1,21 +1,19 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
-import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;
@@ -26,10 +24,10 @@ import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.Predictor;
+import io.coppice.protocol.relay.CachedFile;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.relay.CachedFile;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
@@ -220,8 +218,7 @@ class PretrainedTest {
   @Test
   void gradientStepsNeverReachASolvedHead() throws IOException {
     TrainingPlan first =
-        TrainingPlan.of(
-            suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
+        TrainingPlan.of(suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
     Path exported = directory.resolve("solved.onnx");
     OnnxFile.write(
         new TrainedModel(
@@ -250,8 +247,7 @@ class PretrainedTest {
   @Test
   void aNewHeadGrowsInASeries() throws IOException {
     TrainingPlan first =
-        TrainingPlan.of(
-            suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
+        TrainingPlan.of(suited(new Overrides().set("model.file=" + RESNET), 64, 3).definition(), 0);
 
     Plan next =
         RunPlanner.plan(

@@ -1,16 +1,14 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.Signatures;

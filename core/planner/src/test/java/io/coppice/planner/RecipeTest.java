@@ -1,15 +1,13 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;

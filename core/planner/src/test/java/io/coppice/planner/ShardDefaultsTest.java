@@ -1,9 +1,8 @@
 package io.coppice.planner;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.io.StringWriter;

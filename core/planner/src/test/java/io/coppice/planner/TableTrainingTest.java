@@ -1,24 +1,22 @@
 package io.coppice.planner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
 import io.coppice.pruning.UnitMasks;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;

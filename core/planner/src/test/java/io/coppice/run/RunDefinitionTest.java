@@ -1,17 +1,17 @@
 package io.coppice.run;
 
-import io.coppice.protocol.RunDefinition;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.model.DecisionRounds;
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Loss;
 import io.coppice.planner.Overrides;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.CostModel;
-import io.coppice.common.model.DecisionRounds;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
@@ -156,7 +156,7 @@ class RunDefinitionTest {
   void rejectsUnknownNetworks() {
     TrainingRun unknown =
         TestRecords.definition()
-            .setArchitecture(new Architecture("resnet", List.of(1, 4, 4), 3))
+            .setArchitecture(new Architecture("resnet", List.of(1, 4, 4), 3, null))
             .build();
     assertThatThrownBy(() -> TrainingPlan.of(unknown, 0))
         .isInstanceOf(IllegalArgumentException.class)

@@ -1,7 +1,5 @@
 package io.coppice.protocol;
 
-import io.coppice.schemas.TensorRole;
-import io.coppice.schemas.TensorLayout;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
@@ -13,6 +11,8 @@ import io.coppice.common.model.ParameterTensor;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.TensorLayout;
+import io.coppice.schemas.TensorRole;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,10 +91,18 @@ public final class LogTensors {
     return mask;
   }
 
-/** A layout for a definition. */
-public static List<TensorLayout> toLog(ParameterLayout layout) {
-return layout.tensors().stream().map(tensor -> new TensorLayout(tensor.layer(), TensorRole.valueOf(tensor.role().name()), tensor.shape(), tensor.prunable())).toList();
-}
+  /** A layout for a definition. */
+  public static List<TensorLayout> toLog(ParameterLayout layout) {
+    return layout.tensors().stream()
+        .map(
+            tensor ->
+                new TensorLayout(
+                    tensor.layer(),
+                    TensorRole.valueOf(tensor.role().name()),
+                    tensor.shape(),
+                    tensor.prunable()))
+        .toList();
+  }
 
   /**
    * The layout of a network's parameters.
@@ -108,8 +116,7 @@ return layout.tensors().stream().map(tensor -> new TensorLayout(tensor.layer(), 
           !tensor.getLayer().isBlank()
               && !tensor.getShape().isEmpty()
               && tensor.getShape().stream().allMatch(length -> length > 0)
-              && (!tensor.getPrunable() || tensor.getRole() == TensorRole.WEIGHT)
-              ;
+              && (!tensor.getPrunable() || tensor.getRole() == TensorRole.WEIGHT);
       if (!fits) {
         throw illegal(
             "Tensor %s of layer '%s' has an invalid shape: %s.",

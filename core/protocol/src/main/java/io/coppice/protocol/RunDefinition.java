@@ -1,21 +1,15 @@
 package io.coppice.protocol;
 
-import io.coppice.schemas.UpdateRules;
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.user.DataFormatException;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.Shards;
-import io.coppice.common.model.DecisionRounds;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.CostCoefficients;
-import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
-import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LongSums;
@@ -30,6 +24,7 @@ import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
+import io.coppice.schemas.UpdateRules;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collection;
@@ -40,13 +35,12 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A run's definition, and what follows from it for the log: who takes part, and which masks and vectors each round has. It needs neither the run's algorithm nor its network. Immutable.
+ * A run's definition, and what follows from it for the log: who takes part, and which masks and
+ * vectors each round has. It needs neither the run's algorithm nor its network. Immutable.
  */
 public class RunDefinition {
 
@@ -79,13 +73,13 @@ public class RunDefinition {
   public static final String NO_PRUNING = "none";
 
   private final TrainingRun definition;
-private final long since;
-private final ParameterLayout layout;
+  private final long since;
+  private final ParameterLayout layout;
 
-/** Null until first needed. */
-private volatile ByteBuffer digest;
+  /** Null until first needed. */
+  private volatile ByteBuffer digest;
 
-protected RunDefinition(TrainingRun run, long since, ParameterLayout layout) {
+  protected RunDefinition(TrainingRun run, long since, ParameterLayout layout) {
     checkArgument(
         layout.size() <= MAX_PARAMETERS,
         "The network has %d parameters; it must have at most %d, so that its masks fit a"
@@ -100,40 +94,55 @@ protected RunDefinition(TrainingRun run, long since, ParameterLayout layout) {
         costs,
         layout.prunable().size());
     this.definition = run;
-this.since = since;
-this.layout = layout;
-}
+    this.since = since;
+    this.layout = layout;
+  }
 
-/**
- * Reads a definition with the lengths and limits that it states.
- *
- * @param since as in {@link #since}
- * @throws IllegalArgumentException if it states none, or its tensors are malformed or do not fit the cost model
- */
-public static RunDefinition stated(TrainingRun run, long since) {
-checkArgument(run.getUpdates() != null, "The definition does not state the lengths and limits of its updates.");
-return new RunDefinition(run, since, LogTensors.layout(run.getUpdates().getTensors()));
-}
+  /**
+   * Reads a definition with the lengths and limits that it states.
+   *
+   * @param since as in {@link #since}
+   * @throws IllegalArgumentException if it states none, or its tensors are malformed or do not fit
+   *     the cost model
+   */
+  public static RunDefinition stated(TrainingRun run, long since) {
+    checkArgument(
+        run.getUpdates() != null,
+        "The definition does not state the lengths and limits of its updates.");
+    return new RunDefinition(run, since, LogTensors.layout(run.getUpdates().getTensors()));
+  }
 
-/** The record in the topic {@code runs}. Do not change it. */
-public TrainingRun definition() { return definition; }
+  /** The record in the topic {@code runs}. Do not change it. */
+  public TrainingRun definition() {
+    return definition;
+  }
 
-/** The record's timestamp in milliseconds. All other records of the run are newer, except initial weights. */
-public long since() { return since; }
+  /**
+   * The record's timestamp in milliseconds. All other records of the run are newer, except initial
+   * weights.
+   */
+  public long since() {
+    return since;
+  }
 
-/** The tensors of the state that the run computes, usually a network's parameters. */
-public ParameterLayout layout() { return layout; }
+  /** The tensors of the state that the run computes, usually a network's parameters. */
+  public ParameterLayout layout() {
+    return layout;
+  }
 
-/** The lengths and limits of updates. All other methods take them from here. */
-public UpdateRules updateRules() { return definition.getUpdates(); }
+  /** The lengths and limits of updates. All other methods take them from here. */
+  public UpdateRules updateRules() {
+    return definition.getUpdates();
+  }
 
   /** The {@link ContentDigest} of the definition, which every update names. */
   public ByteBuffer digestBytes() {
-    if (digest == null) { digest = ContentDigest.of(definition); }
-return digest.duplicate();
+    if (digest == null) {
+      digest = ContentDigest.of(definition);
+    }
+    return digest.duplicate();
   }
 
-  
   @Override
   public final boolean equals(Object other) {
     return other instanceof RunDefinition run
@@ -153,16 +162,17 @@ return digest.duplicate();
    */
   public UpdateShape shape(int round, MaskPublished mask) {
     List<Integer> last = updateRules().getLastLengths();
-long index = (long) round - definition.getRounds() + last.size();
-int delta = index >= 0 && index < last.size() ? last.get((int) index) : mask.getActiveParameters();
-return new UpdateShape(shards(), delta, uploadValues(round));
+    long index = (long) round - definition.getRounds() + last.size();
+    int delta =
+        index >= 0 && index < last.size() ? last.get((int) index) : mask.getActiveParameters();
+    return new UpdateShape(shards(), delta, uploadValues(round));
   }
 
   /** The most values that a vector of an update has. */
   public int mostValues() {
     List<Integer> last = updateRules().getLastLengths();
-int ofModel = last.size() < definition.getRounds() ? layout.size() : 0;
-return last.stream().reduce(Math.max(ofModel, uploadValues(decisions().first())), Math::max);
+    int ofModel = last.size() < definition.getRounds() ? layout.size() : 0;
+    return last.stream().reduce(Math.max(ofModel, uploadValues(decisions().first())), Math::max);
   }
 
   /** The length of a round's upload: any importance, followed by any validation sums. */
@@ -171,20 +181,31 @@ return last.stream().reduce(Math.max(ofModel, uploadValues(decisions().first()))
   }
 
   /** The most that an update may count in a round's mean. Initial pruning counts by its samples. */
-public long maxWeight(int round) {
-return isInitialPruning(round) && definition.getInitialPruning() != null ? definition.getInitialPruning().getSamples() : Objects.requireNonNullElse(updateRules().getMaxWeight(), Long.MAX_VALUE);
-}
+  public long maxWeight(int round) {
+    return isInitialPruning(round) && definition.getInitialPruning() != null
+        ? definition.getInitialPruning().getSamples()
+        : Objects.requireNonNullElse(updateRules().getMaxWeight(), Long.MAX_VALUE);
+  }
 
-/** The Euclidean norm up to which a round's delta is never an outlier; may be infinite. */
-public double harmlessNorm(int round) { return normIn(round, updateRules().getHarmlessNorm()); }
+  /** The Euclidean norm up to which a round's delta is never an outlier; may be infinite. */
+  public double harmlessNorm(int round) {
+    return normIn(round, updateRules().getHarmlessNorm());
+  }
 
-/** The largest Euclidean norm that one privacy unit adds to a round's sum; infinite without a limit. */
-public double sensitivity(int round) { return normIn(round, updateRules().getSensitivity()); }
+  /**
+   * The largest Euclidean norm that one privacy unit adds to a round's sum; infinite without a
+   * limit.
+   */
+  public double sensitivity(int round) {
+    return normIn(round, updateRules().getSensitivity());
+  }
 
-private double normIn(int round, Double norm) {
-if (norm == null) { return Double.POSITIVE_INFINITY; }
-return updateRules().getPerLearningRate() ? norm * learningRate(round) : norm;
-}
+  private double normIn(int round, Double norm) {
+    if (norm == null) {
+      return Double.POSITIVE_INFINITY;
+    }
+    return updateRules().getPerLearningRate() ? norm * learningRate(round) : norm;
+  }
 
   /** The digest that people compare, in hexadecimal digits. */
   public String digest() {
@@ -523,9 +544,7 @@ return updateRules().getPerLearningRate() ? norm * learningRate(round) : norm;
     return seconds <= WORKING_SHARE * stage.getDeadlineMillis() / 1e3;
   }
 
-  /**
-   * The agents' step size in a round.
-   */
+  /** The agents' step size in a round. */
   public double learningRate(int round) {
     double schedule =
         updateRules().getCoolsDown() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;

@@ -1,7 +1,8 @@
 package io.coppice.pruning;
 
-import io.coppice.common.model.DecisionRounds;
 import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.common.model.DecisionRounds;
 
 /**
  * Iterative magnitude pruning to a given density, a baseline of PruneFL's authors ({@code

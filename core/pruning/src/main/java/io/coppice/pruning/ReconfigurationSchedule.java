@@ -1,8 +1,5 @@
 package io.coppice.pruning;
 
-import io.coppice.common.model.DecisionRounds;
-import static io.coppice.common.Preconditions.checkArgument;
-
 /** How much of a layer a mask decision may change. */
 public final class ReconfigurationSchedule {
 
@@ -19,5 +16,4 @@ public final class ReconfigurationSchedule {
   public static double decrease(int round, double maxDecrease, double halfLife) {
     return maxDecrease * StrictMath.pow(0.5, round / halfLife);
   }
-
 }

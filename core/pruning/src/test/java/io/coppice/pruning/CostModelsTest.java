@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.common.user.DataFormatException;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.engine.nn.Architecture;
 import java.io.IOException;
 import java.nio.file.Files;

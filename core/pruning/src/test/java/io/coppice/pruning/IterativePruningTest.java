@@ -1,13 +1,13 @@
 package io.coppice.pruning;
 
-import io.coppice.common.model.DecisionRounds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.common.random.SplitMix64;
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.random.SplitMix64;
 import java.util.List;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;

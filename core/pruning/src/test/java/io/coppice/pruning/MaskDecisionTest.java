@@ -3,9 +3,9 @@ package io.coppice.pruning;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.random.SplitMix64;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

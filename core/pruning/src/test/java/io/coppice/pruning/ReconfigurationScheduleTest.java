@@ -1,10 +1,10 @@
 package io.coppice.pruning;
 
-import io.coppice.common.model.DecisionRounds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.model.DecisionRounds;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -57,8 +57,7 @@ class ReconfigurationScheduleTest {
 
   private static List<Integer> reconfigurations(
       int evaluateEvery, int reconfigureEvery, int rounds) {
-    DecisionRounds decisions =
-        DecisionRounds.adaptive(evaluateEvery, reconfigureEvery, rounds - 1);
+    DecisionRounds decisions = DecisionRounds.adaptive(evaluateEvery, reconfigureEvery, rounds - 1);
     return IntStream.range(0, rounds + 100).filter(decisions::contains).boxed().toList();
   }
 }

@@ -1,10 +1,9 @@
 package io.coppice.run;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.data.table.ValidationSplit;
+import io.coppice.data.partition.ValidationSplit;
 import java.util.BitSet;
 import java.util.Optional;
 import java.util.function.IntConsumer;

@@ -1,16 +1,14 @@
 package io.coppice.run;
 
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.UpdateShape;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.data.DataSpec;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
-import io.coppice.schemas.MaskPublished;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
 import java.util.List;
@@ -26,8 +24,8 @@ import java.util.stream.Collectors;
  * a flat state. docs/algorithms.md shows how to write one.
  *
  * <p>Implementations are registered for {@link ServiceLoader}. All runs and threads share one
- * instance. The audit repeats {@link #layout}, {@link #check}, {@link #lastLengths}, {@link #limits} and
- * {@link #server}, so their results must never change.
+ * instance. The audit repeats {@link #layout}, {@link #check}, {@link #lastLengths}, {@link
+ * #limits} and {@link #server}, so their results must never change.
  */
 public interface Algorithm {
 
@@ -92,8 +90,12 @@ public interface Algorithm {
    */
   default void refuse(TrainingRun run, Problems problems) {}
 
-  /** The length of the delta in each of the last rounds. Before them, it has the active parameters. */
-default List<Integer> lastLengths(TrainingPlan run) { return List.of(); }
+  /**
+   * The length of the delta in each of the last rounds. Before them, it has the active parameters.
+   */
+  default List<Integer> lastLengths(TrainingPlan run) {
+    return List.of();
+  }
 
   /** How many validation sums end the upload of each round. */
   default int validationValues() {

@@ -1,6 +1,5 @@
 package io.coppice.run;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.learning.training.LocalTrainer;
 import java.util.function.Function;
 import java.util.function.Supplier;

@@ -1,16 +1,15 @@
 package io.coppice.run;
 
-import io.coppice.protocol.log.IgnoredRecord;
-import io.coppice.protocol.log.UnfitRecordException;
-import io.coppice.schemas.MetricEntry;
-import io.coppice.protocol.log.LogReader;
-import io.coppice.protocol.log.RunRecords;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RunRecords;
+import io.coppice.protocol.log.UnfitRecordException;
 import io.coppice.schemas.EvaluationMode;
+import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -151,11 +150,19 @@ public final class EvaluationRecords {
         : Optional.empty();
   }
 
-/** Reads a metric, unless it is invalid, or is an evaluation whose answers do not fit the run. */
-public static Optional<MetricEntry> metric(TrainingPlan run, RunRecords records, LogReader.Entry entry) {
-return records.metric(entry, metric -> {
-if (metric.getEvent() instanceof RoundEvaluated evaluated && !fits(run, evaluated)) {
-throw new UnfitRecordException(IgnoredRecord.Reason.MALFORMED, "The answers of %s after round %d are not possible in this run.", evaluated.getEvaluator(), evaluated.getRound());
-}});
-}
+  /** Reads a metric, unless it is invalid, or is an evaluation whose answers do not fit the run. */
+  public static Optional<MetricEntry> metric(
+      TrainingPlan run, RunRecords records, LogReader.Entry entry) {
+    return records.metric(
+        entry,
+        metric -> {
+          if (metric.getEvent() instanceof RoundEvaluated evaluated && !fits(run, evaluated)) {
+            throw new UnfitRecordException(
+                IgnoredRecord.Reason.MALFORMED,
+                "The answers of %s after round %d are not possible in this run.",
+                evaluated.getEvaluator(),
+                evaluated.getRound());
+          }
+        });
+  }
 }

@@ -1,6 +1,5 @@
 package io.coppice.run;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
@@ -9,6 +8,7 @@ import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Blend;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;

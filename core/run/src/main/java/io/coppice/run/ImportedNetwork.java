@@ -1,21 +1,18 @@
 package io.coppice.run;
 
-import io.coppice.schemas.TensorLayout;
-import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import static io.coppice.common.Preconditions.checkArgument;
-import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.protocol.LogTensors;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TensorDefinition;
+import io.coppice.schemas.TensorLayout;
 import io.coppice.schemas.TensorRole;
 import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;
@@ -173,14 +170,25 @@ public final class ImportedNetwork {
         .equals(run.definition().getModel().getTensors().get(index).getSha256());
   }
 
-
   /**
    * The layout of a network's parameters.
    *
    * @throws IllegalArgumentException if the tensors do not form a network
    */
   public static ParameterLayout layout(ModelDefinition model) {
-checkArgument(model.getTensors().stream().allMatch(tensor -> tensor.getSha256().remaining() == ContentDigest.BYTES), "Each tensor needs the SHA-256 of its initial values.");
-return LogTensors.layout(model.getTensors().stream().map(tensor -> new TensorLayout(tensor.getLayer(), tensor.getRole(), tensor.getShape(), tensor.getPrunable())).toList());
-}
+    checkArgument(
+        model.getTensors().stream()
+            .allMatch(tensor -> tensor.getSha256().remaining() == ContentDigest.BYTES),
+        "Each tensor needs the SHA-256 of its initial values.");
+    return LogTensors.layout(
+        model.getTensors().stream()
+            .map(
+                tensor ->
+                    new TensorLayout(
+                        tensor.getLayer(),
+                        tensor.getRole(),
+                        tensor.getShape(),
+                        tensor.getPrunable()))
+            .toList());
+  }
 }

@@ -1,63 +1,34 @@
 package io.coppice.run;
 
-import io.coppice.protocol.LogTensors;
-import io.coppice.schemas.UpdateRules;
 import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
-import io.coppice.common.model.Shards;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.InitialPruner;
 import io.coppice.learning.training.SoloTrainer;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.CostModel;
-import io.coppice.common.model.DecisionRounds;
-import io.coppice.pruning.ReconfigurationSchedule;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
-import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
-import io.coppice.schemas.Digests;
-import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
-import io.coppice.schemas.InitialPruning;
-import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ModelDefinition;
-import io.coppice.schemas.Participation;
-import io.coppice.schemas.Partner;
 import io.coppice.schemas.Privacy;
-import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.TensorEncoding;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.TrustedKey;
-import java.nio.ByteBuffer;
-import java.time.Duration;
-import java.util.Collection;
-import java.util.HashMap;
+import io.coppice.schemas.UpdateRules;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.Optional;
-import java.util.OptionalDouble;
-import java.util.Set;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import io.coppice.protocol.RunDefinition;
 
 /**
- * A run's definition with its meaning for training: algorithm, network and preprocessing. It computes all lengths and limits from the algorithm, and never trusts the stated ones. Immutable.
+ * A run's definition with its meaning for training: algorithm, network and preprocessing. It
+ * computes all lengths and limits from the algorithm, and never trusts the stated ones. Immutable.
  */
 public final class TrainingPlan extends RunDefinition {
 
@@ -67,39 +38,55 @@ public final class TrainingPlan extends RunDefinition {
   /** The algorithm for tables without noise. */
   public static final String TABLE_ALGORITHM = "fedavg-table";
 
-/** Both are null until first needed, because they may take a reading of an ONNX graph. */
-private volatile Architecture network;
+  /** Both are null until first needed, because they may take a reading of an ONNX graph. */
+  private volatile Architecture network;
 
-private volatile UpdateRules computed;
+  private volatile UpdateRules computed;
 
-private TrainingPlan(TrainingRun run, long since) { super(run, since, Algorithm.of(run).layout(run)); }
+  private TrainingPlan(TrainingRun run, long since) {
+    super(run, since, Algorithm.of(run).layout(run));
+  }
 
-/**
- * Interprets a definition without validating it. Use {@code Plans} for those from the log.
- *
- * @param since as in {@link #since}
- * @throws IllegalArgumentException if algorithm or network is unknown, or the network does not fit its input or the cost model
- */
-public static TrainingPlan of(TrainingRun run, long since) { return new TrainingPlan(run, since); }
+  /**
+   * Interprets a definition without validating it. Use {@code TrainingPlans} for those from the
+   * log.
+   *
+   * @param since as in {@link #since}
+   * @throws IllegalArgumentException if algorithm or network is unknown, or the network does not
+   *     fit its input or the cost model
+   */
+  public static TrainingPlan of(TrainingRun run, long since) {
+    return new TrainingPlan(run, since);
+  }
 
-/** Writes the computed lengths and limits into a definition, and returns it. Fails like {@link #of}. */
-public static TrainingRun withUpdateRules(TrainingRun run) {
-run.setUpdates(of(run, 0).updateRules());
-return run;
-}
+  /**
+   * Writes the computed lengths and limits into a definition, and returns it. Fails like {@link
+   * #of}.
+   */
+  public static TrainingRun withUpdateRules(TrainingRun run) {
+    run.setUpdates(of(run, 0).updateRules());
+    return run;
+  }
 
-@Override
-public UpdateRules updateRules() {
-if (computed == null) {
-UpdateLimits limits = algorithm().limits(this);
-computed = UpdateRules.newBuilder().setTensors(LogTensors.toLog(layout())).setLastLengths(algorithm().lastLengths(this)).setValidationValues(algorithm().validationValues())
-.setMaxWeight(limits.weight() < Long.MAX_VALUE ? limits.weight() : null)
-.setHarmlessNorm(Double.isFinite(limits.harmlessNorm()) ? limits.harmlessNorm() : null)
-.setSensitivity(Double.isFinite(limits.sensitivity()) ? limits.sensitivity() : null)
-.setPerLearningRate(limits.perLearningRate()).setCoolsDown(validatesEachRound()).build();
-}
-return computed;
-}
+  @Override
+  public UpdateRules updateRules() {
+    if (computed == null) {
+      UpdateLimits limits = algorithm().limits(this);
+      computed =
+          UpdateRules.newBuilder()
+              .setTensors(LogTensors.toLog(layout()))
+              .setLastLengths(algorithm().lastLengths(this))
+              .setValidationValues(algorithm().validationValues())
+              .setMaxWeight(limits.weight() < Long.MAX_VALUE ? limits.weight() : null)
+              .setHarmlessNorm(
+                  Double.isFinite(limits.harmlessNorm()) ? limits.harmlessNorm() : null)
+              .setSensitivity(Double.isFinite(limits.sensitivity()) ? limits.sensitivity() : null)
+              .setPerLearningRate(limits.perLearningRate())
+              .setCoolsDown(validatesEachRound())
+              .build();
+    }
+    return computed;
+  }
 
   /**
    * The network of a definition.
@@ -134,8 +121,10 @@ return computed;
    * @throws IllegalArgumentException if the definition has no layers that Coppice can compute
    */
   public Architecture architecture() {
-    if (network == null) { network = architecture(definition()); }
-return network;
+    if (network == null) {
+      network = architecture(definition());
+    }
+    return network;
   }
 
   /** Whether Coppice has layers for the network; otherwise only some agents know it. */
@@ -214,7 +203,8 @@ return network;
   public List<Double> logitOffsets() {
     return definition().getTraining().getClassWeights()
             && algorithm().followsClassWeights()
-            && definition().getData().getShares().size() == definition().getArchitecture().getClasses()
+            && definition().getData().getShares().size()
+                == definition().getArchitecture().getClasses()
         ? loss().offsets(classWeights(), definition().getData().getShares())
         : List.of();
   }
@@ -363,5 +353,4 @@ return network;
       case SQUARED_ERROR -> Loss.SQUARED_ERROR;
     };
   }
-
 }

@@ -9,4 +9,5 @@ package io.coppice.run;
  *     no such limit, which rules out differential privacy
  * @param perLearningRate whether both norms are multiplied by each round's learning rate
  */
-public record UpdateLimits(long weight, double harmlessNorm, double sensitivity, boolean perLearningRate) {}
+public record UpdateLimits(
+    long weight, double harmlessNorm, double sensitivity, boolean perLearningRate) {}

@@ -1,13 +1,12 @@
 package io.coppice.run;
 
-import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.protocol.LogTensors;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.TensorEncoding;
 import java.util.List;

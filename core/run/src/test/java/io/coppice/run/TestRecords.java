@@ -1,10 +1,9 @@
 package io.coppice.run;
 
-import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.Shards;
+import io.coppice.protocol.LogTensors;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.schemas.AggregateShard;

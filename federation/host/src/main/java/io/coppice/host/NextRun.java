@@ -1,7 +1,5 @@
 package io.coppice.host;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
@@ -17,11 +15,13 @@ import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.Facts;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
@@ -49,9 +49,8 @@ final class NextRun {
 
   private final List<RunView> all;
 
-/** These include the runs that agents refuse. */
-private final List<String> takenIds;
-
+  /** These include the runs that agents refuse. */
+  private final List<String> takenIds;
 
   /** Gives the settings, even if it is skipped: its privacy must not get lost. */
   private final RunView previous;
@@ -81,13 +80,13 @@ private final List<String> takenIds;
       Function<RunView, Optional<RoundProgress>> choice)
       throws InterruptedException {
     List<RunDefinition> defined = log.runs();
-takenIds = defined.stream().map(RunDefinition::id).toList();
-all = new ArrayList<>();
-    for (RunView one : RunView.of(log, Plans.among(defined))) {
+    takenIds = defined.stream().map(RunDefinition::id).toList();
+    all = new ArrayList<>();
+    for (RunView one : RunView.of(log, TrainingPlans.among(defined))) {
       all.add(one.settled(log));
     }
     Optional<EarlierRound> taken =
-        id.flatMap(_ -> Plans.find(log, id)).flatMap(TrainingPlan::continuesFrom);
+        id.flatMap(_ -> TrainingPlans.find(log, id)).flatMap(TrainingPlan::continuesFrom);
     List<RunView> older =
         all.stream().takeWhile(one -> !id.equals(Optional.of(one.run().id()))).toList();
     previous = Continuation.find(from, older, taken.map(EarlierRound::getRun));
@@ -156,7 +155,8 @@ all = new ArrayList<>();
         previous.run().id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
     int number =
         1
-            + takenIds.stream().filter(id -> id.matches(stem + "\\d{1,5}"))
+            + takenIds.stream()
+                .filter(id -> id.matches(stem + "\\d{1,5}"))
                 .mapToInt(id -> Integer.parseInt(id.substring(stem.length())))
                 .max()
                 .orElse(1);

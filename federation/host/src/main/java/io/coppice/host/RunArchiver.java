@@ -1,7 +1,5 @@
 package io.coppice.host;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleEvidence;
@@ -17,6 +15,8 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordSource;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.Topic;
@@ -78,7 +78,7 @@ public final class RunArchiver {
   public Result archive(TrainingPlan run, boolean endsSeries)
       throws IOException, InterruptedException {
     String runId = run.id();
-    List<RunView> all = RunView.of(log, Plans.all(log));
+    List<RunView> all = RunView.of(log, TrainingPlans.all(log));
     RunView view = all.stream().filter(one -> one.run().id().equals(runId)).findAny().orElseThrow();
     if (view.finished().isEmpty()) {
       throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
@@ -100,7 +100,8 @@ public final class RunArchiver {
         exported.add(one.run().id());
       }
     }
-    Set<String> inUse = inUse(RunView.of(log, Plans.all(log))); // a run may have started meanwhile
+    Set<String> inUse =
+        inUse(RunView.of(log, TrainingPlans.all(log))); // a run may have started meanwhile
     Set<String> archived =
         all.stream()
             .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))

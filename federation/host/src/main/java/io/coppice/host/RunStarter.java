@@ -1,8 +1,5 @@
 package io.coppice.host;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
@@ -13,7 +10,7 @@ import io.coppice.data.Proposal;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.data.table.SchemaFile;
+import io.coppice.data.table.schema.SchemaFile;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.NoiseChoice;
@@ -24,12 +21,14 @@ import io.coppice.planner.Purpose;
 import io.coppice.planner.Recipe;
 import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
-import io.coppice.relay.Coalition;
-import io.coppice.run.ImportedNetwork;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.NoiseTerms;
-import io.coppice.run.settings.Settings;
+import io.coppice.relay.Coalition;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunStatus;
 import io.coppice.schemas.CheckpointShard;
@@ -138,7 +137,7 @@ public final class RunStarter {
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
     }
     if (coalition.isPresent() && !options.dryRun() && !coalition.get().partners().all().isEmpty()) {
-      Roster.stranded(coalition.get(), cluster.open()).forEach(out::println);
+      Members.stranded(coalition.get(), cluster.open()).forEach(out::println);
     }
     return options.from().isPresent()
         ? startNext(given, new NextRun(cluster.open(), options.from().get(), given.runId()))
@@ -251,7 +250,7 @@ public final class RunStarter {
 
   private boolean exists(Overrides given) throws InterruptedException {
     cluster.createTopics(sizing);
-    return Plans.find(EventLog.of(cluster.config()), given.runId()).isPresent();
+    return TrainingPlans.find(EventLog.of(cluster.config()), given.runId()).isPresent();
   }
 
   private Facts gather(Overrides given, List<String> withoutNoise)
@@ -262,10 +261,10 @@ public final class RunStarter {
     if (coalition.isEmpty()) {
       return known;
     }
-    Facts.Members members = Roster.members(coalition.get());
+    Facts.Members members = Members.members(coalition.get());
     if (options.ifAbsent()
         && !members.terms().isEmpty()
-        && Plans.find(cluster.open(), given.runId()).isPresent()) {
+        && TrainingPlans.find(cluster.open(), given.runId()).isPresent()) {
       // The run is paid already.
       members
           .terms()
@@ -318,7 +317,8 @@ public final class RunStarter {
     }
     checkFits(TrainingPlan.of(run, 0), cluster.createTopics(sizing));
     EventLog log = EventLog.of(cluster.config());
-    Optional<TrainingPlan> existing = log.find(Optional.of(run.getRunId())).map(Plans::require);
+    Optional<TrainingPlan> existing =
+        log.find(Optional.of(run.getRunId())).map(TrainingPlans::require);
     if (existing.isPresent()) {
       accept(existing.get(), run, given);
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
@@ -330,7 +330,7 @@ public final class RunStarter {
           "'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
     }
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
-      TrainingPlan defined = Plans.define(log, run, weights);
+      TrainingPlan defined = TrainingPlans.define(log, run, weights);
       out.printf("Run %s is defined. It starts as soon as its agents have joined.%n", defined.id());
       describe(run, earlier);
       return Optional.of(defined);
@@ -400,7 +400,7 @@ public final class RunStarter {
   private void checkSchema(List<String> contradictions, String id) {
     if (contradictions.isEmpty()
         || options.acceptsMismatch()
-        || Plans.find(EventLog.of(cluster.config()), Optional.of(id)).isPresent()) {
+        || TrainingPlans.find(EventLog.of(cluster.config()), Optional.of(id)).isPresent()) {
       return;
     }
     throw UserError.failed(

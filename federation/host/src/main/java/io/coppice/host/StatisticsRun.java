@@ -1,14 +1,14 @@
 package io.coppice.host;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.algorithm.statistics.Histograms;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
@@ -53,7 +53,7 @@ record StatisticsRun(EventLog log, PrintWriter out) {
       throws InterruptedException {
     List<RunDefinition> all = log.runs();
     Set<String> ids = all.stream().map(RunDefinition::id).collect(Collectors.toSet());
-    for (TrainingPlan run : Plans.among(all).reversed()) {
+    for (TrainingPlan run : TrainingPlans.among(all).reversed()) {
       if (run.precedes(training)
           && !lost.contains(run.id())
           && wanted
@@ -74,7 +74,7 @@ record StatisticsRun(EventLog log, PrintWriter out) {
     for (int attempt = 2; ids.contains(id) || lost.contains(id); attempt++) {
       id = Histograms.idBefore(training) + "-" + attempt;
     }
-    return Plans.define(log, wanted.setRunId(id).setCreatedAt(Instant.now()).build());
+    return TrainingPlans.define(log, wanted.setRunId(id).setCreatedAt(Instant.now()).build());
   }
 
   /** Returns who has contributed, such as "3 agents". */

@@ -1,15 +1,13 @@
 package io.coppice.host;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
-import io.coppice.relay.Coalition;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.run.settings.Settings;
+import io.coppice.relay.Coalition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -48,13 +46,13 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
    */
   public boolean continueRuns(EventLog log, List<String> leavers)
       throws IOException, InterruptedException {
-    List<TrainingPlan> all = Plans.all(log);
-    if (Roster.joined(coalition).size() < DefinitionRules.MIN_PARTNERS) {
+    List<TrainingPlan> all = TrainingPlans.all(log);
+    if (Members.joined(coalition).size() < DefinitionRules.MIN_PARTNERS) {
       return false;
     }
     List<TrainingPlan> left =
         all.stream()
-            .filter(run -> !Collections.disjoint(Roster.gone(coalition, run), leavers))
+            .filter(run -> !Collections.disjoint(Members.gone(coalition, run), leavers))
             .toList();
     boolean hasFound = false;
     for (RunView view : RunView.of(log, left)) {
@@ -62,7 +60,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
       boolean isInterrupted =
           view.earlyEnd().filter(end -> end.getReason().equals(REASON)).isPresent()
               && all.stream().noneMatch(other -> other.lineage(all).indexOf(run.id()) > 0);
-      List<String> gone = Roster.gone(coalition, run);
+      List<String> gone = Members.gone(coalition, run);
       if ((view.finished().isEmpty() || isInterrupted) && RunStatus.survivesWithdrawal(view)) {
         hasFound = true;
         try (RunView live = new RunView(log, run)) {

@@ -1,6 +1,5 @@
 package io.coppice.keeper;
 
-import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
@@ -8,9 +7,9 @@ import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.Terms;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;

@@ -1,10 +1,10 @@
 package io.coppice.keeper;
 
 import io.coppice.consent.DefinitionRefusal;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
 import io.coppice.service.RestartingWorker;
@@ -53,11 +53,20 @@ public final class KeeperService extends RunService {
     if (!Files.exists(file) && wasFinished(run)) {
       return List.of();
     }
-    Optional<TrainingPlan> plan = Plans.of(run);
-return List.of( new RestartingWorker<>(
+    Optional<TrainingPlan> plan = TrainingPlans.of(run);
+    return List.of(
+        new RestartingWorker<>(
             "keeper-" + run.id(),
             () -> RunContext.of(run.id()),
-            () -> plan.isPresent() ? new RunUnblinder(log, plan.get(), identity, file, meters) : new DefinitionRefusal(log, run, RunUnblinder.transactionalId(log, identity, run), identity.name(), identity.key().getPrivate()),
+            () ->
+                plan.isPresent()
+                    ? new RunUnblinder(log, plan.get(), identity, file, meters)
+                    : new DefinitionRefusal(
+                        log,
+                        run,
+                        RunUnblinder.transactionalId(log, identity, run),
+                        identity.name(),
+                        identity.key().getPrivate()),
             failures));
   }
 }

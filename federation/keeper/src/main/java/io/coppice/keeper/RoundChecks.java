@@ -1,8 +1,7 @@
 package io.coppice.keeper;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.Voucher;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.Partner;

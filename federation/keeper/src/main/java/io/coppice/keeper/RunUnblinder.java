@@ -1,6 +1,5 @@
 package io.coppice.keeper;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.LiveVerifier;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
@@ -12,12 +11,13 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.protocol.log.UpdateRecords;
-import io.coppice.run.model.FoldDetail;
-import io.coppice.run.model.ModelFold;
-import io.coppice.run.model.RunFollower;
 import io.coppice.protocol.privacy.StartModel;
 import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.protocol.privacy.Voucher;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.ModelFold;
+import io.coppice.run.model.RunFollower;
 import io.coppice.run.view.Absence;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
@@ -122,9 +122,12 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     return Optional.ofNullable(refusal).or(() -> question);
   }
 
-  static String transactionalId(EventLog log, KeeperIdentity identity, RunDefinition run) { return log.cluster().topicPrefix() + "keeper." + identity.name() + "." + run.id(); }
+  static String transactionalId(EventLog log, KeeperIdentity identity, RunDefinition run) {
+    return log.cluster().topicPrefix() + "keeper." + identity.name() + "." + run.id();
+  }
 
-@Override public void run() {
+  @Override
+  public void run() {
     try (TransactionalWriter openWriter =
             new TransactionalWriter(log.cluster(), transactionalId(log, identity, run), run.id());
         RunFollower openFollower = new RunFollower(log, run, FoldDetail.MODEL, this)) {

@@ -1,11 +1,11 @@
 package io.coppice.keeper;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;

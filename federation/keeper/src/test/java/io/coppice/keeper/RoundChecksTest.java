@@ -1,9 +1,8 @@
 package io.coppice.keeper;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;

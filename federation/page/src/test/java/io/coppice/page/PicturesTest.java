@@ -1,7 +1,5 @@
 package io.coppice.page;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.microsoft.playwright.Browser;
@@ -10,8 +8,9 @@ import com.microsoft.playwright.Page;
 import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.awt.image.DataBuffer;
@@ -81,7 +80,8 @@ class PicturesTest {
         EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
         PageServer server =
             new PageServer(EventLog.of(cluster.config()), PageAccess.local(), "127.0.0.1", 0)) {
-      TrainingPlan run = Plans.find(EventLog.of(cluster.config()), Optional.empty()).orElseThrow();
+      TrainingPlan run =
+          TrainingPlans.find(EventLog.of(cluster.config()), Optional.empty()).orElseThrow();
       String address = server.address() + "/#/run/" + run.id();
       for (ColorScheme scheme : List.of(ColorScheme.LIGHT, ColorScheme.DARK)) {
         try (BrowserContext context = context(chromium, scheme, 1280, 760)) {

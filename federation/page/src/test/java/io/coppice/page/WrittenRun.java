@@ -1,13 +1,12 @@
 package io.coppice.page;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CloseReason;
@@ -54,7 +53,7 @@ final class WrittenRun implements AutoCloseable {
   /** Defines a run and writes everything up to its first round. */
   WrittenRun(EventLog log, TrainingRun definition) throws InterruptedException {
     this.log = log;
-    this.run = Plans.define(log, definition);
+    this.run = TrainingPlans.define(log, definition);
     this.state = new RunState(run);
     this.writer = new TransactionalWriter(log.cluster(), "test-" + run.id(), run.id());
     write(

@@ -1,7 +1,5 @@
 package io.coppice.partner;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
@@ -14,16 +12,16 @@ import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
-import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PreprocessingConsent;
+import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.data.Dataset;
-import io.coppice.data.table.ExpectedSchema;
-import io.coppice.data.table.MappingAdvice;
+import io.coppice.data.table.checks.MappingAdvice;
+import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.engine.WarmUp;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
@@ -34,9 +32,7 @@ import io.coppice.partner.models.Provenance;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
 import io.coppice.partner.trainer.TrainerWorkload;
-import io.coppice.run.AgentData;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.protocol.privacy.Voucher;
@@ -45,6 +41,9 @@ import io.coppice.protocol.relay.Membership;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
+import io.coppice.run.AgentData;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.LogKeys;
@@ -220,7 +219,7 @@ public final class PartnerNode implements AutoCloseable {
      * @throws IllegalArgumentException for any other text
      */
     public Builder maxEpsilon(String limit) {
-      Budget.Limit.parse(limit);
+      PrivacyBudget.Limit.parse(limit);
       maxEpsilon = Optional.of(limit);
       return this;
     }
@@ -274,10 +273,10 @@ public final class PartnerNode implements AutoCloseable {
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
         boolean wasOpen = Questions.askNoise(home, approver, say);
-        return new Questions(home, log, approver, say).askAbout(Plans.all(log)) || wasOpen;
+        return new Questions(home, log, approver, say).askAbout(TrainingPlans.all(log)) || wasOpen;
       }
       try (PartnerNode node = open()) {
-        return node.questions.askAbout(Plans.all(node.log));
+        return node.questions.askAbout(TrainingPlans.all(node.log));
       }
     }
 
@@ -677,7 +676,7 @@ public final class PartnerNode implements AutoCloseable {
       sayOnce(run.digest(), Diagnostic.info(announcement(run) + " " + data.aboutAge()));
       detail("Its preprocessing is in " + home.file(PreprocessingConsent.file(run)) + ".");
       if (run.hasDifferentialPrivacy()) {
-        detail(String.join(" ", PrivacyGuarantee.of(run, () -> Plans.all(log)).promise()));
+        detail(String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise()));
         // Now, because the earlier run may be archived as soon as this one ends.
         new Provenance(home, log)
             .doubt(run)
@@ -689,7 +688,7 @@ public final class PartnerNode implements AutoCloseable {
             .ifPresent(line -> sayOnce(line.text(), line));
       }
       run.continuesFrom()
-          .flatMap(from -> Plans.find(log, Optional.of(from.getRun())))
+          .flatMap(from -> TrainingPlans.find(log, Optional.of(from.getRun())))
           .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
           .ifPresent(line -> sayOnce(line.isWarning() ? line.code() : line.text(), line));
       return data.samplesFor(run);
@@ -820,7 +819,8 @@ public final class PartnerNode implements AutoCloseable {
             List.of(
                 invited, keeper.faults(), agent.faults(), open, home.answer(PartnerHome.NO_PEOPLE));
         if (!now.equals(askedAbout)) {
-          questions.askAbout(Plans.all(log).stream().filter(run -> open.contains(run.id())).toList());
+          questions.askAbout(
+              TrainingPlans.all(log).stream().filter(run -> open.contains(run.id())).toList());
           askedAbout = now;
         }
       } catch (RelayException e) {

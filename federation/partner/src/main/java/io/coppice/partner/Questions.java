@@ -1,11 +1,7 @@
 package io.coppice.partner;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
-import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.consent.ConsentPolicy;
@@ -14,16 +10,19 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.PartnerSets.Word;
 import io.coppice.consent.PreprocessingConsent;
+import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.RunConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.KeyWords;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.RelayTransport;
-import io.coppice.run.settings.Settings;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
 import java.time.Duration;
@@ -144,7 +143,7 @@ final class Questions {
     for (List<String> told = List.of(); ; Thread.sleep(Duration.ofSeconds(1))) {
       List<String> invited = invited();
       Optional<Set<Partner>> found =
-          unfinished(Plans.all(log)).stream()
+          unfinished(TrainingPlans.all(log)).stream()
               .map(state -> state.run().partners())
               .findFirst()
               .or(() -> joined(invited, least));
@@ -180,7 +179,8 @@ final class Questions {
           });
     }
     askNoPeople();
-    for (RunState state : unfinished(runs)) { TrainingPlan run = runs.get(runs.indexOf(state.run()));
+    for (RunState state : unfinished(runs)) {
+      TrainingPlan run = runs.get(runs.indexOf(state.run()));
       settle(run, new RunFacts.Review());
       summed(state).ifPresent(partners -> settle(run, new RunFacts.Sum(partners)));
       if (continuesStrangers(run)) {
@@ -318,7 +318,7 @@ final class Questions {
   }
 
   private double limit() {
-    return home.limit().map(Budget.Limit::epsilon).orElse(0.0);
+    return home.limit().map(PrivacyBudget.Limit::epsilon).orElse(0.0);
   }
 
   private void askOnce(List<?> subject, Question question, Consumer<Boolean> store) {
@@ -367,7 +367,7 @@ final class Questions {
     if (run.continuesFrom().isEmpty()) {
       return false;
     }
-    List<TrainingPlan> all = Plans.all(log);
+    List<TrainingPlan> all = TrainingPlans.all(log);
     List<String> lineage = run.lineage(all);
     return all.stream().anyMatch(one -> lineage.contains(one.id()) && !areKnown(one.partners()));
   }
@@ -383,7 +383,8 @@ final class Questions {
         .filter(all -> all.size() >= Math.max(invited.size(), least));
   }
 
-  private static Optional<Set<Partner>> summed(RunState state) { RunDefinition run = state.run();
+  private static Optional<Set<Partner>> summed(RunState state) {
+    RunDefinition run = state.run();
     return state
         .named()
         .map(

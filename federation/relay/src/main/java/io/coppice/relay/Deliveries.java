@@ -1,11 +1,11 @@
 package io.coppice.relay;
 
-import io.coppice.relay.Partners.Partner;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.LogTail;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordSource.Fetched;
 import io.coppice.protocol.relay.Wire;
+import io.coppice.relay.Partners.Partner;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.io.ByteArrayOutputStream;

@@ -1,12 +1,12 @@
 package io.coppice.relay;
 
-import io.coppice.relay.Partners.Partner;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.LogTail;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.protocol.log.RecordSource.Fetched;
 import io.coppice.protocol.log.Transport;
+import io.coppice.relay.Partners.Partner;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;

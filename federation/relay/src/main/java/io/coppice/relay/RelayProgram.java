@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
-import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.Program;
 import io.micrometer.core.instrument.MeterRegistry;

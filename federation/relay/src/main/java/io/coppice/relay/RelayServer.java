@@ -3,11 +3,11 @@ package io.coppice.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.user.UserError;
-import io.coppice.relay.Partners.Partner;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.Transport;
 import io.coppice.protocol.relay.RelayClient;
 import io.coppice.protocol.relay.Wire;
+import io.coppice.relay.Partners.Partner;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;

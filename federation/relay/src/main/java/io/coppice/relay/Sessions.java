@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
-import io.coppice.relay.Partners.Partner;
 import io.coppice.protocol.relay.Membership;
+import io.coppice.relay.Partners.Partner;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;

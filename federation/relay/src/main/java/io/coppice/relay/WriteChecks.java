@@ -1,14 +1,14 @@
 package io.coppice.relay;
 
 import io.coppice.common.PlainText;
-import io.coppice.relay.Partners.Partner;
-import io.coppice.relay.WriteQuotas.Writer;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Wire.Written;
+import io.coppice.relay.Partners.Partner;
+import io.coppice.relay.WriteQuotas.Writer;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentPresent;

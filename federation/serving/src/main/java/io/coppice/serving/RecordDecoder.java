@@ -1,11 +1,11 @@
 package io.coppice.serving;
 
 import static io.coppice.data.table.ChangeLog.KEY;
-import static io.coppice.data.table.TextRecords.HEADER;
+import static io.coppice.data.table.prediction.TextRecords.HEADER;
 
 import io.coppice.common.user.DataFormatException;
-import io.coppice.data.table.AvroRows;
-import io.coppice.data.table.TextRecords;
+import io.coppice.data.table.prediction.TextRecords;
+import io.coppice.data.table.reading.AvroRows;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.RegistryException;

@@ -2,11 +2,11 @@ package io.coppice.serving;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
-import io.coppice.data.table.Drift;
-import io.coppice.data.table.Row;
-import io.coppice.data.table.RowReader;
-import io.coppice.data.table.RowWindows;
 import io.coppice.data.table.TableOptions;
+import io.coppice.data.table.prediction.Drift;
+import io.coppice.data.table.prediction.Row;
+import io.coppice.data.table.prediction.RowReader;
+import io.coppice.data.table.prediction.RowWindows;
 import io.coppice.inference.Prediction;
 import java.io.PrintWriter;
 import java.util.HashSet;

@@ -7,7 +7,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
-import io.coppice.data.table.RowWindows;
+import io.coppice.data.table.prediction.RowWindows;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
 import io.coppice.service.StopSignal;
 import io.coppice.serving.RecordPredictor.Answer;

@@ -7,7 +7,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.table.ChangeLog;
 import io.coppice.data.table.ChangeLog.Change;
-import io.coppice.data.table.TextRecords;
+import io.coppice.data.table.prediction.TextRecords;
 import io.coppice.serving.TopicSnapshot.Rows;
 import java.io.UncheckedIOException;
 import java.time.Instant;

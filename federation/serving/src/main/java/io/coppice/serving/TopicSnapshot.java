@@ -9,7 +9,7 @@ import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.HeapGuard;
 import io.coppice.common.user.UserError;
-import io.coppice.data.table.TextRecords;
+import io.coppice.data.table.prediction.TextRecords;
 import io.coppice.partner.Export;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
 import java.io.BufferedOutputStream;

@@ -1,17 +1,16 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
-import io.coppice.run.EvaluationRecords;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
@@ -120,7 +119,10 @@ final class CentralEvaluator extends RunWorker {
         run,
         Topic.METRICS,
         run.since(),
-        entry -> EvaluationRecords.metric(run, records, entry).map(MetricEntry::getEvent).ifPresent(this::takeNote));
+        entry ->
+            EvaluationRecords.metric(run, records, entry)
+                .map(MetricEntry::getEvent)
+                .ifPresent(this::takeNote));
   }
 
   private void takeNote(Object observed) {

@@ -1,10 +1,9 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;

@@ -1,10 +1,9 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Agent;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;

@@ -1,10 +1,9 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.pruning.CostModel;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;

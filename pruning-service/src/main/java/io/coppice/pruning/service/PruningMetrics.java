@@ -1,8 +1,8 @@
 package io.coppice.pruning.service;
 
 import io.coppice.common.model.Mask;
-import io.coppice.run.EvaluationRecords;
 import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.run.EvaluationRecords;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.service.Meters;
 import io.micrometer.core.instrument.MeterRegistry;

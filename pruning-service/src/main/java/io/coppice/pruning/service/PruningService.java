@@ -1,12 +1,12 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RunContext;
@@ -91,11 +91,11 @@ public final class PruningService extends RunService {
   /** Returns no workers if this instance refuses the definition, or lacks its policy. */
   @Override
   protected List<RestartingWorker<?>> workers(RunDefinition defined) {
-Plans.refusal(defined).ifPresent(LOG::error);
-return Plans.of(defined).map(this::workersOf).orElse(List.of());
-}
+    TrainingPlans.refusal(defined).ifPresent(LOG::error);
+    return TrainingPlans.of(defined).map(this::workersOf).orElse(List.of());
+  }
 
-private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
+  private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
     try (RunContext _ = RunContext.of(run.id())) {
       MaskPolicy.named(run.definition().getPruning().getPolicy());
       LOG.info("run {}: looking after it", run.id());

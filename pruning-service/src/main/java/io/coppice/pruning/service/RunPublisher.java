@@ -1,13 +1,13 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
-import io.coppice.pruning.CostModel;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.pruning.CostModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;

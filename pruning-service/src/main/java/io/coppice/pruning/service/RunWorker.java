@@ -1,11 +1,10 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunFollower;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;

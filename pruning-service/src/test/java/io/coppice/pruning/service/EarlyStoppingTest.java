@@ -1,13 +1,12 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.planner.Overrides;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import java.util.Collections;

@@ -1,9 +1,8 @@
 package io.coppice.pruning.service;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;

@@ -1,7 +1,5 @@
 package io.coppice.benchmarks;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.common.encoding.Encoding;
@@ -12,7 +10,6 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
@@ -21,7 +18,9 @@ import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
@@ -220,9 +219,9 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   /** Defines a run as an operator would, and publishes its mask. */
-  static TrainingPlan define(EventLog log, String id, Overrides given)
-      throws InterruptedException {
-    TrainingPlan run = Plans.define(log, RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
+  static TrainingPlan define(EventLog log, String id, Overrides given) throws InterruptedException {
+    TrainingPlan run =
+        TrainingPlans.define(log, RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
       writer.begin();
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), fullMask(run));

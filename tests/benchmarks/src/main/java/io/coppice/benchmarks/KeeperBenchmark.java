@@ -1,15 +1,14 @@
 package io.coppice.benchmarks;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;

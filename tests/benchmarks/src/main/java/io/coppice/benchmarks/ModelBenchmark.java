@@ -1,10 +1,10 @@
 package io.coppice.benchmarks;
 
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
 import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

@@ -1,11 +1,7 @@
 package io.coppice.benchmarks;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.relay.Coalition;
-import io.coppice.relay.RelayProgram;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.TransactionalWriter;
@@ -13,6 +9,9 @@ import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
 import io.coppice.protocol.relay.RelayClient;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayProgram;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;

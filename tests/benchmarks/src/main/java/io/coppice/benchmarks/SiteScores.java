@@ -1,6 +1,5 @@
 package io.coppice.benchmarks;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.Partitioners;
@@ -8,7 +7,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.Scores;
 import io.coppice.partner.models.Personalisation;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

@@ -1,6 +1,5 @@
 package io.coppice.benchmarks;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -12,8 +11,8 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;

@@ -1,7 +1,5 @@
 package io.coppice.benchmarks;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -9,9 +7,10 @@ import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.planner.Purpose;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -71,7 +70,8 @@ class TableBenchmarkTest {
     data.prepare("--dir", log, _ -> {});
     PrintWriter silent = new PrintWriter(Writer.nullWriter());
     try (Federation federation = Federation.start(log, 0, data.test(), silent)) {
-      TrainingPlan run = Plans.define(federation.log(), data.plan().named("real"), _ -> List.of());
+      TrainingPlan run =
+          TrainingPlans.define(federation.log(), data.plan().named("real"), _ -> List.of());
       List<AgentData> shares = data.share(run.definition());
       SimulatedRun.Result one = new SimulatedRun(run, random).train(shares);
       SimulatedRun.Result other = new SimulatedRun(run, random).train(shares);

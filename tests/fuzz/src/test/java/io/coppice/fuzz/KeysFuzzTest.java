@@ -1,16 +1,15 @@
 package io.coppice.fuzz;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.protocol.privacy.Voucher;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;

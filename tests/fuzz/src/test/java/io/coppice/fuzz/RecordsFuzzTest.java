@@ -1,13 +1,11 @@
 package io.coppice.fuzz;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.sun.management.ThreadMXBean;
 import io.coppice.aggregator.shards.ShardChecks;
 import io.coppice.audit.bundle.BundleEvidence;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.ledger.PrunerChoice;
 import io.coppice.protocol.ledger.RunState;
@@ -16,6 +14,7 @@ import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunStatus;

@@ -1,22 +1,21 @@
 package io.coppice.fuzz;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.relay.Coalition;
-import io.coppice.relay.RelayServer;
-import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
 import io.coppice.protocol.relay.RelayClient;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayServer;
+import io.coppice.relay.RelayServer.Endpoint;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.LogKeys;
@@ -90,7 +89,7 @@ class RelayFuzzTest {
   static void open(@TempDir Path directory) throws Exception {
     cluster = EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()));
     log = EventLog.of(cluster.config());
-    run = Plans.define(log, Definitions.run("run").build());
+    run = TrainingPlans.define(log, Definitions.run("run").build());
     int port = FreePorts.next();
     coalition = Coalition.in(directory, "localhost:" + port);
     InetSocketAddress loopback = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);

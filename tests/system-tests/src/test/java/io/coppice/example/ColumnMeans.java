@@ -1,6 +1,5 @@
 package io.coppice.example;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.data.Dataset;
@@ -8,7 +7,7 @@ import io.coppice.data.Feature;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;

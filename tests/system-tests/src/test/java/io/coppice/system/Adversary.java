@@ -1,9 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogPosition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentIdentity;
@@ -16,7 +15,7 @@ import io.coppice.agent.Workload;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -22,20 +21,20 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ClientWork;
-import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunModels;
-import io.coppice.protocol.privacy.FixedPoint;
-import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
@@ -176,8 +175,7 @@ class AlgorithmContractTest {
   /** Keepers verify with the same code before they unblind. */
   @Test
   void aForgedLearningRateIsFound() throws Exception {
-    TrainingPlan run =
-        runThrough(define(TrainingPlan.TABLE_ALGORITHM, Kind.OPEN, "forged")).run();
+    TrainingPlan run = runThrough(define(TrainingPlan.TABLE_ALGORITHM, Kind.OPEN, "forged")).run();
     MemoryEvidence forged = cluster.evidence(run);
     forged.change(
         forged.all(Topic.MASKS).get(1),

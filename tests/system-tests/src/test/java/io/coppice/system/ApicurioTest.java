@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.SchemaRegistry;

@@ -1,8 +1,7 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.embedded.EmbeddedRegistry;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;

@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RoundReader;
@@ -11,11 +9,12 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFile;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.bundle.BundleWriter;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
@@ -232,7 +231,7 @@ class BundleTest {
 
     @Override
     public List<TrainingPlan> runs() {
-      return Plans.all(log);
+      return TrainingPlans.all(log);
     }
 
     @Override

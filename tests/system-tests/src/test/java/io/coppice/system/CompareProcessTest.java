@@ -1,12 +1,11 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;

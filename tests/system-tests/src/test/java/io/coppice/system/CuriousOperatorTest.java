@@ -1,12 +1,11 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.system.Machine.Command;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -90,7 +89,7 @@ class CuriousOperatorTest extends CoalitionStory {
     answerAll("lab", "yes");
     awaitEnd("lab");
     EventLog log = openLog();
-    TrainingPlan run = Plans.find(log, Optional.of("lab")).orElseThrow();
+    TrainingPlan run = TrainingPlans.find(log, Optional.of("lab")).orElseThrow();
     float[] before = run.initialParameters();
     float[] after = RunModels.after(0, log, run).orElseThrow().parameters();
     int other = run.dataSpec().inputs() - 1;

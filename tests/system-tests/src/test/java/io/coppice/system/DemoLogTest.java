@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -10,11 +8,12 @@ import io.coppice.common.Figures;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
@@ -412,7 +411,7 @@ class DemoLogTest {
   private LogPosition forgeAnAggregate(String runId) {
     try (LogReader reader = new LogReader(log)) {
       LogSerdes serdes = new LogSerdes(log.newRegistry());
-      TrainingPlan run = Plans.find(EventLog.of(log), Optional.of(runId)).orElseThrow();
+      TrainingPlan run = TrainingPlans.find(EventLog.of(log), Optional.of(runId)).orElseThrow();
       int partition = run.partitionOf(0, reader.partitions(Topic.AGGREGATES));
       reader.followFrom(Topic.AGGREGATES, partition, 0);
       AggregateShard last = null;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -10,8 +9,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.engine.kernels.Kernels;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -11,10 +10,10 @@ import io.coppice.console.CommandRun;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;

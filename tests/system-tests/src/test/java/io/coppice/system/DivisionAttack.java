@@ -1,10 +1,9 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.data.Dataset;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.Dataset;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateShard;
 import java.util.Comparator;

@@ -1,11 +1,10 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;

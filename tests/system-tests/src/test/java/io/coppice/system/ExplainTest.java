@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -15,17 +13,18 @@ import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.Outcome;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundExplainer;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.UserError;
 import io.coppice.console.audit.ExplanationText;
-import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
@@ -118,7 +117,7 @@ class ExplainTest {
 
     @Override
     public List<TrainingPlan> runs() {
-      return Plans.all(log);
+      return TrainingPlans.all(log);
     }
 
     @Override

@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.SharedDevice;
@@ -9,9 +7,10 @@ import io.coppice.common.Diagnostic;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.LocalBaseline;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Await;
@@ -83,7 +82,7 @@ class FirstModelTest extends CoalitionStory {
     Files.writeString(
         settings, "\ninterceptor.classes=" + LateEnd.class.getName(), StandardOpenOption.APPEND);
     EventLog log = openLog();
-    TrainingPlan run = Plans.find(log, Optional.of("stay-1")).orElseThrow();
+    TrainingPlan run = TrainingPlans.find(log, Optional.of("stay-1")).orElseThrow();
     LateEnd.isHidden =
         record ->
             record.topic().equals(log.cluster().name(Topic.ROUNDS))

@@ -1,9 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;

@@ -1,16 +1,15 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Participation;

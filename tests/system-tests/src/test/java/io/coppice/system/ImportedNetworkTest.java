@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -14,11 +13,11 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.TrainedModels;

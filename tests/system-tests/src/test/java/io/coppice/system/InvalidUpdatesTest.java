@@ -1,13 +1,12 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.page.live.LiveLog;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;

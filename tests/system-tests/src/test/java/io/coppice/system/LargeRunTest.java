@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentKey;
@@ -15,6 +14,7 @@ import io.coppice.protocol.ledger.AgentDuty;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;

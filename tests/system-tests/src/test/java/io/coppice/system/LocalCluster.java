@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -15,12 +14,12 @@ import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.data.Dataset;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.pruning.service.PruningService;
-import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.pruning.service.PruningService;
+import io.coppice.run.AgentData;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
@@ -13,11 +12,11 @@ import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.TerminalApprover;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.relay.Invitation;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;

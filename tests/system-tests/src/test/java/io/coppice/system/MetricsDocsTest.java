@@ -1,13 +1,12 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentService;
 import io.coppice.console.observe.MetricTable;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;

@@ -1,11 +1,10 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.LogPosition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.RunFollower;
 import io.coppice.schemas.LogKeys;

@@ -1,12 +1,11 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.RoundValidated;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,7 +78,7 @@ class NoisyValidationTest extends CoalitionStory {
 
   private void inventScore(String id, int round) throws InterruptedException {
     EventLog log = openLog();
-    TrainingPlan run = Plans.find(log, Optional.of(id)).orElseThrow();
+    TrainingPlan run = TrainingPlans.find(log, Optional.of(id)).orElseThrow();
     try (TransactionalWriter writer =
         new TransactionalWriter(log.cluster(), "invented", run.id())) {
       writer.begin();

@@ -1,14 +1,13 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.Topic;
@@ -47,7 +46,7 @@ class OlderLogTest {
             config.registryUrl());
     writeOlder(Topic.RUNS);
     options.createTopics(SIZING);
-    assertThat(Plans.all(options.open())).isEmpty();
+    assertThat(TrainingPlans.all(options.open())).isEmpty();
 
     writeOlder(Topic.ROUNDS);
     assertThatThrownBy(options::open)
@@ -57,12 +56,14 @@ class OlderLogTest {
         .isInstanceOf(UserError.class)
         .hasMessageContaining("has an older format");
 
-    Plans.define(EventLog.of(config), Definitions.run("current").build());
+    TrainingPlans.define(EventLog.of(config), Definitions.run("current").build());
     for (Topic topic : List.of(Topic.RUNS, Topic.AGENTS, Topic.SUBMISSIONS)) {
       writeOlder(topic);
     }
     options.createTopics(SIZING);
-    assertThat(Plans.all(options.open())).extracting(TrainingPlan::id).containsExactly("current");
+    assertThat(TrainingPlans.all(options.open()))
+        .extracting(TrainingPlan::id)
+        .containsExactly("current");
   }
 
   private void writeOlder(Topic topic) throws Exception {

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentIdentity;
@@ -18,8 +17,8 @@ import io.coppice.data.source.Split;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.planner.Overrides;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;

@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,12 +9,13 @@ import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.Provenance;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
@@ -288,7 +287,8 @@ class PlantedModelsTest extends CoalitionStory {
 
   private void train(TrainingRun run) throws IOException, InterruptedException {
     String id = run.getRunId();
-    Plans.define(log, 
+    TrainingPlans.define(
+        log,
         run,
         partitions -> InitialModel.toLog(TrainingPlan.of(run, 0), weights.get(id), partitions));
     if (forged.contains(id)) {
@@ -308,7 +308,7 @@ class PlantedModelsTest extends CoalitionStory {
   }
 
   private TrainingPlan run(String id) {
-    return Plans.find(log, Optional.of(id)).orElseThrow();
+    return TrainingPlans.find(log, Optional.of(id)).orElseThrow();
   }
 
   private static PartnerHome home(Machine partner) {

@@ -1,19 +1,18 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.data.Dataset;
-import io.coppice.data.source.Split;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.Dataset;
+import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.AggregateShard;

@@ -1,14 +1,13 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.protocol.log.UpdateRecords;
-import io.coppice.run.model.RunModels;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.StartModel;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.model.RunModels;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperAccepted;

@@ -1,17 +1,16 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentRunner;
 import io.coppice.audit.Verification;
-import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.Terms;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.ContributorsNamed;
@@ -148,15 +147,14 @@ class PrivateRunTest {
                             false,
                             Terms.Weights.VERIFIED,
                             true,
-                            Optional.of(Budget.Limit.parse("8"))),
+                            Optional.of(PrivacyBudget.Limit.parse("8"))),
                         Optional.empty(),
                         Optional.of(memory.resolve(partner + ".budget")))))
         .map(identity -> cluster.startAgent(run, identity, cluster.share("agent-1")))
         .toList();
   }
 
-  private TrainingPlan small(String id, int rounds, int quorum, String... agents)
-      throws Exception {
+  private TrainingPlan small(String id, int rounds, int quorum, String... agents) throws Exception {
     Participation participation =
         new Participation(agents.length, quorum, Definitions.NO_DEADLINE, null);
     TrainingRun.Builder run = TestRuns.tiny(id, rounds, participation);

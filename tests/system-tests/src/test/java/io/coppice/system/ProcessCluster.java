@@ -1,9 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.aggregator.AggregatorConfig;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;

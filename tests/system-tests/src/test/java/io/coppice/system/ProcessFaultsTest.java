@@ -1,10 +1,9 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentJoined;
@@ -89,8 +88,7 @@ class ProcessFaultsTest {
     }
   }
 
-  private TrainingPlan define(String id, int rounds, Participation participation)
-      throws Exception {
+  private TrainingPlan define(String id, int rounds, Participation participation) throws Exception {
     return cluster.define(TestRuns.tiny(id, rounds, participation).build());
   }
 

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.encoding.Encoding;
@@ -8,6 +7,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;

@@ -1,26 +1,25 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.WholeFile;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
-import io.coppice.common.encoding.Encoding;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.trainer.Nd4jTrainer;
+import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.protocol.privacy.GaussianAccountant;
-import io.coppice.protocol.relay.Invitation;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;

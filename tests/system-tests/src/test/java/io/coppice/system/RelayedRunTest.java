@@ -1,16 +1,15 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.relay.Coalition;
-import io.coppice.relay.RelayServer;
-import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayServer;
+import io.coppice.relay.RelayServer.Endpoint;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.TrainingRun;

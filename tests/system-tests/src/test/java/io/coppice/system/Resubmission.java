@@ -1,8 +1,7 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.SignedPast;
@@ -8,10 +7,10 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;

@@ -1,8 +1,7 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;

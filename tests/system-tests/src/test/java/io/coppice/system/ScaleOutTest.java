@@ -1,14 +1,13 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.observe.AggregatorGroup;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.LogKeys;
@@ -99,8 +98,7 @@ class ScaleOutTest {
     TrainingRun.Builder run =
         TestRuns.prunefl(id, 1, new Participation(AGENTS, AGENTS, Definitions.NO_DEADLINE, null));
     run.getEncoding().setDelta(TensorEncoding.BFLOAT16);
-    return run.setShardValues(
-            Math.ceilDiv(TrainingPlan.of(run.build(), 0).layout().size(), SHARDS))
+    return run.setShardValues(Math.ceilDiv(TrainingPlan.of(run.build(), 0).layout().size(), SHARDS))
         .build();
   }
 

@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentProgram;
@@ -10,8 +8,9 @@ import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.host.HostServices;
 import io.coppice.keeper.KeeperProgram;
-import io.coppice.pruning.service.PruningService;
 import io.coppice.protocol.privacy.Voucher;
+import io.coppice.pruning.service.PruningService;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
@@ -179,7 +178,7 @@ class SeparateServicesTest {
 
   private RunView view(String run) {
     Await.pause(Duration.ofMillis(500)); // each view opens several connections
-    return RunView.of(host.log(), Plans.find(host.log(), Optional.of(run)).orElseThrow());
+    return RunView.of(host.log(), TrainingPlans.find(host.log(), Optional.of(run)).orElseThrow());
   }
 
   private String status(String run) {

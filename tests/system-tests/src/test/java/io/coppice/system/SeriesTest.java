@@ -1,20 +1,19 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.common.model.Mask;
 import io.coppice.console.CommandRun;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.planner.Continuation;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.MaskPublished;

@@ -1,13 +1,12 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;

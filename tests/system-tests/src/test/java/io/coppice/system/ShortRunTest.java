@@ -1,10 +1,9 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Participation;
 import io.coppice.testing.Definitions;
 import org.junit.jupiter.api.Test;

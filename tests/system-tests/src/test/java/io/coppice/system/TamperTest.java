@@ -1,15 +1,14 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.Violation;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;

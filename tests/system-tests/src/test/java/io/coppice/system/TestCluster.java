@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
@@ -12,10 +11,10 @@ import io.coppice.consent.Terms;
 import io.coppice.console.CommandRun;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;

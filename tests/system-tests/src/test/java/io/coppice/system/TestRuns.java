@@ -36,7 +36,7 @@ final class TestRuns {
         Definitions.run(id)
             .setSeed(7)
             .setArchitecture(
-                new io.coppice.schemas.Architecture(LENET5.network(), List.of(1, 28, 28), 10))
+                new io.coppice.schemas.Architecture(LENET5.network(), List.of(1, 28, 28), 10, null))
             .setLoss(Loss.SOFTMAX_CROSS_ENTROPY)
             .setTraining(Definitions.training(LOCAL_STEPS, BATCH, 0.1, 0.99))
             .setRounds(rounds)
@@ -80,7 +80,7 @@ final class TestRuns {
         CostModels.named(
             "paper", architecture.layout(), architecture.outputPositions(), LOCAL_STEPS);
     return prunefl(id, rounds, participation)
-        .setArchitecture(new io.coppice.schemas.Architecture(network, List.of(1, 28, 28), 10))
+        .setArchitecture(new io.coppice.schemas.Architecture(network, List.of(1, 28, 28), 10, null))
         .setCost(cost(cost))
         .setEncoding(
             new Encodings(

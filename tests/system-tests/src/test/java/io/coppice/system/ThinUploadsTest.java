@@ -1,9 +1,8 @@
 package io.coppice.system;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;

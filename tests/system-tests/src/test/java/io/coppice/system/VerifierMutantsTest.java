@@ -1,7 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
@@ -10,6 +8,8 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
@@ -163,7 +163,7 @@ class VerifierMutantsTest {
     replace(log, record, inserted);
     Verification verification;
     try {
-      if (Plans.find(log, Optional.of(run.id())).isEmpty()) {
+      if (TrainingPlans.find(log, Optional.of(run.id())).isEmpty()) {
         return true; // the run no longer exists
       }
       verification = log.verify(sealed);

@@ -1,7 +1,5 @@
 package io.coppice.console.audit;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -18,9 +16,10 @@ import io.coppice.common.user.UserError;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.ledger.EventText;
+import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
 import java.util.List;
@@ -128,7 +127,8 @@ final class AuditVerifyCommand extends Subcommand {
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());
     } else if (result.holds() && faults.isEmpty()) {
-      print(result, run, PrivacyGuarantee.of(run, () -> Plans.among(source.runs())), seconds);
+      print(
+          result, run, PrivacyGuarantee.of(run, () -> TrainingPlans.among(source.runs())), seconds);
     } else {
       printFaults(result, faults);
     }

@@ -1,7 +1,5 @@
 package io.coppice.console.audit;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.common.user.UserError;
@@ -11,6 +9,8 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import java.util.List;
@@ -51,7 +51,8 @@ final class EvidenceOption {
      * @throws UserError if there is none
      */
     TrainingPlan run(String runId) {
-      RunDefinition run = read(() -> source.find(Optional.ofNullable(runId)))
+      RunDefinition run =
+          read(() -> source.find(Optional.ofNullable(runId)))
               .orElseThrow(
                   () ->
                       UserError.badInput(
@@ -62,13 +63,15 @@ final class EvidenceOption {
         open.log().checkNotArchived(run);
       }
       try {
-return TrainingPlan.of(run.definition(), run.since()); // verification names any other fault
-} catch (RuntimeException _) { return Plans.require(run); }
+        return TrainingPlan.of(run.definition(), run.since()); // verification names any other fault
+      } catch (RuntimeException _) {
+        return TrainingPlans.require(run);
+      }
     }
 
     /** All runs, oldest first. */
     List<TrainingPlan> runs() {
-      return Plans.among(read(source::runs));
+      return TrainingPlans.among(read(source::runs));
     }
 
     private <T> T read(Supplier<T> definitions) {

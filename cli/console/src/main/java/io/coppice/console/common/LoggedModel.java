@@ -1,16 +1,15 @@
 package io.coppice.console.common;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -34,7 +33,7 @@ public final class LoggedModel {
       throws InterruptedException {
     String name = runId.map(id -> " " + id).orElse("");
     TrainingPlan run =
-        Plans.all(open.log()).reversed().stream()
+        TrainingPlans.all(open.log()).reversed().stream()
             .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));

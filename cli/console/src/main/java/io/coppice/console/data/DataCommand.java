@@ -1,6 +1,5 @@
 package io.coppice.console.data;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.common.user.DataFormatException;
@@ -10,15 +9,15 @@ import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.table.OptionFiles;
-import io.coppice.data.table.SchemaFile;
-import io.coppice.data.table.SchemaInference;
 import io.coppice.data.table.TableOptions;
+import io.coppice.data.table.schema.SchemaFile;
+import io.coppice.data.table.schema.SchemaInference;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Files;
 import java.nio.file.Path;

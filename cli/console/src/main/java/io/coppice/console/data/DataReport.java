@@ -1,6 +1,5 @@
 package io.coppice.console.data;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 
@@ -18,16 +17,16 @@ import io.coppice.data.Notes;
 import io.coppice.data.Proposal;
 import io.coppice.data.image.Images;
 import io.coppice.data.source.Datasets;
-import io.coppice.data.table.ExpectedSchema;
-import io.coppice.data.table.LabelLeaks;
-import io.coppice.data.table.SchemaFile;
-import io.coppice.data.table.SchemaSkew;
+import io.coppice.data.table.checks.LabelLeaks;
+import io.coppice.data.table.checks.SchemaSkew;
+import io.coppice.data.table.schema.ExpectedSchema;
+import io.coppice.data.table.schema.SchemaFile;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.TrainingDefaults;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;

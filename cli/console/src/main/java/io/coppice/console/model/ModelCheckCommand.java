@@ -2,13 +2,13 @@ package io.coppice.console.model;
 
 import io.coppice.common.Figures;
 import io.coppice.common.TextTable;
-import io.coppice.common.user.DataFormatException;
-import io.coppice.common.user.UserError;
-import io.coppice.console.common.Subcommand;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.console.common.Subcommand;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;

@@ -1,7 +1,5 @@
 package io.coppice.console.model;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -10,9 +8,10 @@ import io.coppice.data.Dataset;
 import io.coppice.experiments.demo.Demo;
 import io.coppice.inference.PhotoChecks;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -79,7 +78,7 @@ final class ModelOption {
   }
 
   private static ModelCard knowing(ModelCard card, EventLog log, Dataset photos) {
-    TrainingPlan run = Plans.find(log, Optional.of(card.model().run())).orElseThrow();
+    TrainingPlan run = TrainingPlans.find(log, Optional.of(card.model().run())).orElseThrow();
     return RunModels.sum(card.model().round(), log, run)
         .map(sum -> UserError.reading("--data", () -> card.knowing(run, sum, photos, true)))
         .orElse(card);

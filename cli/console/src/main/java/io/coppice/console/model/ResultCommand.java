@@ -1,7 +1,5 @@
 package io.coppice.console.model;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
@@ -20,9 +18,10 @@ import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
@@ -187,7 +186,7 @@ public final class ResultCommand extends Subcommand {
   private RunView finished(OpenLog open) {
     return RunView.of(
             open.log(),
-            Plans.all(open.log()).stream()
+            TrainingPlans.all(open.log()).stream()
                 .filter(run -> runId == null ? !run.countsRawValues() : run.id().equals(runId))
                 .toList())
         .stream()

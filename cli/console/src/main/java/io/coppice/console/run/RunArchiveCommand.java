@@ -1,12 +1,11 @@
 package io.coppice.console.run;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunArchiver;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import picocli.CommandLine.ArgGroup;

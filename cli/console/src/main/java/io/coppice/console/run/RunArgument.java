@@ -1,14 +1,13 @@
 package io.coppice.console.run;
 
-import io.coppice.protocol.ledger.RunState;
-import io.coppice.protocol.ledger.Phase;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.run.view.RunView;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import java.util.List;
 import picocli.CommandLine.Parameters;
 
@@ -25,15 +24,21 @@ final class RunArgument {
    *
    * @throws UserError if there is none, several are unfinished, or agents refuse its definition
    */
-  TrainingPlan find(EventLog log) { return find(log, runId); }
+  TrainingPlan find(EventLog log) {
+    return find(log, runId);
+  }
 
-static TrainingPlan find(EventLog log, String runId) { return Plans.require(definition(log, runId)); }
+  static TrainingPlan find(EventLog log, String runId) {
+    return TrainingPlans.require(definition(log, runId));
+  }
 
-/** Like {@link #find}, but also finds a run that agents refuse. */
-RunDefinition definition(EventLog log) { return definition(log, runId); }
+  /** Like {@link #find}, but also finds a run that agents refuse. */
+  RunDefinition definition(EventLog log) {
+    return definition(log, runId);
+  }
 
-private static RunDefinition definition(EventLog log, String runId) {
-List<RunDefinition> runs = log.runs();
+  private static RunDefinition definition(EventLog log, String runId) {
+    List<RunDefinition> runs = log.runs();
     if (runs.isEmpty()) {
       throw UserError.notYet("The log has no run yet: 'coppice run start' defines one.");
     }
@@ -49,7 +54,9 @@ List<RunDefinition> runs = log.runs();
     List<RunDefinition> unfinished =
         runs.size() == 1
             ? runs
-            : log.states(runs).stream().filter(state -> state.phase() != Phase.FINISHED).map(RunState::run)
+            : log.states(runs).stream()
+                .filter(state -> state.phase() != Phase.FINISHED)
+                .map(RunState::run)
                 .toList();
     if (unfinished.size() > 1) {
       throw UserError.badInput("Several runs are unfinished; name one: " + names(unfinished) + ".");

@@ -1,13 +1,12 @@
 package io.coppice.console.run;
 
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import java.util.List;
@@ -29,17 +28,25 @@ final class RunListCommand extends Subcommand {
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
       List<RunDefinition> all = open.log().runs();
-List<RunView> runs = RunView.of(open.log(), Plans.among(all)).reversed();
+      List<RunView> runs = RunView.of(open.log(), TrainingPlans.among(all)).reversed();
       if (json) {
         ArrayNode list = new ObjectMapper().createArrayNode();
         runs.forEach(run -> list.add(RunJson.of(run)));
-        for (RunDefinition run : all) { Plans.refusal(run).ifPresent(why -> list.addObject().put("run", run.id()).put("state", "refused").put("warning", why)); }
-out.println(list.toPrettyString());
+        for (RunDefinition run : all) {
+          TrainingPlans.refusal(run)
+              .ifPresent(
+                  why ->
+                      list.addObject()
+                          .put("run", run.id())
+                          .put("state", "refused")
+                          .put("warning", why));
+        }
+        out.println(list.toPrettyString());
       } else if (all.isEmpty()) {
         out.println("The log has no run yet.");
       } else {
         new StatusText(out).print(runs);
-all.forEach(run -> Plans.refusal(run).ifPresent(out::println));
+        all.forEach(run -> TrainingPlans.refusal(run).ifPresent(out::println));
       }
     }
   }

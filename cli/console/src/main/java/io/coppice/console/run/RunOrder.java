@@ -1,10 +1,10 @@
 package io.coppice.console.run;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.common.user.UserError;
 import io.coppice.host.RunControl;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
 import io.coppice.service.ClusterOptions;
@@ -45,13 +45,13 @@ final class RunOrder {
     UserError.checkAtLeast("--timeout", timeoutSeconds, 1);
     EventLog log = cluster.open();
     RunDefinition found = run.definition(log);
-PrintWriter out = spec.commandLine().getOut();
-if (action == RunAction.FINISH && Plans.fault(found).isPresent()) {
-log.command(found.id(), action, "agents refuse its definition", "");
-out.printf("Run %s was asked to finish.%n", found.id());
-return;
-}
-try (RunView view = new RunView(log, Plans.require(found))) {
+    PrintWriter out = spec.commandLine().getOut();
+    if (action == RunAction.FINISH && TrainingPlans.fault(found).isPresent()) {
+      log.command(found.id(), action, "agents refuse its definition", "");
+      out.printf("Run %s was asked to finish.%n", found.id());
+      return;
+    }
+    try (RunView view = new RunView(log, TrainingPlans.require(found))) {
       new RunControl(log, view.readHistory(), Duration.ofSeconds(timeoutSeconds))
           .issue(action, agent, reason);
       tell.accept(view, out);

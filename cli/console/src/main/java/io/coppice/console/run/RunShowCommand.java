@@ -1,15 +1,14 @@
 package io.coppice.console.run;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.TextTable;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
@@ -36,7 +35,9 @@ final class RunShowCommand extends Subcommand {
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
       TrainingPlan found = run.find(open.log());
-      print(found.definition(), PrivacyGuarantee.of(found, () -> Plans.all(open.log())).promise());
+      print(
+          found.definition(),
+          PrivacyGuarantee.of(found, () -> TrainingPlans.all(open.log())).promise());
     }
   }
 

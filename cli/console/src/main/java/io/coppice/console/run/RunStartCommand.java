@@ -1,15 +1,14 @@
 package io.coppice.console.run;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunStarter;
 import io.coppice.planner.Overrides;
-import io.coppice.relay.Coalition;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.relay.Coalition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;

@@ -1,14 +1,13 @@
 package io.coppice.console.run;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;

@@ -1,7 +1,5 @@
 package io.coppice.experiments.compare;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Shell;
@@ -14,11 +12,13 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.AgentData;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.AgentData;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.TrainingRun;
@@ -238,7 +238,7 @@ public final class Comparison {
 
   /** The final density of the run that others take over from. */
   private static double sourceDensity(EventLog log) {
-    TrainingPlan run = Plans.find(log, Optional.of(runId(SOURCE))).orElseThrow();
+    TrainingPlan run = TrainingPlans.find(log, Optional.of(runId(SOURCE))).orElseThrow();
     return log.masks(run).lastEntry().getValue().getDensity();
   }
 

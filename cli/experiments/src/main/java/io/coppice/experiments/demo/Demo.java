@@ -1,7 +1,5 @@
 package io.coppice.experiments.demo;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
@@ -24,13 +22,14 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.SettingsText;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Footprint;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.log.EventLog;
-import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PrivacyGuarantee;
@@ -113,10 +112,7 @@ public record Demo(
 
   /** The figures of a run, and those of its model on the test data. */
   private record Outcome(
-      TrainingPlan run,
-      ObjectNode json,
-      Optional<MetricsSummary> verdict,
-      Assessment assessment) {}
+      TrainingPlan run, ObjectNode json, Optional<MetricsSummary> verdict, Assessment assessment) {}
 
   /** Follows the end of the federation, so that two brokers never run at the same time. */
   private void conclude(LocalData data, Outcome outcome) throws InterruptedException {
@@ -162,7 +158,7 @@ public record Demo(
       throws InterruptedException {
     EventLog log = federation.log();
     Optional<TrainingPlan> existing =
-        Plans.find(log, Optional.empty()).filter(found -> !found.countsRawValues());
+        TrainingPlans.find(log, Optional.empty()).filter(found -> !found.countsRawValues());
     String id =
         existing
             .map(TrainingPlan::id)

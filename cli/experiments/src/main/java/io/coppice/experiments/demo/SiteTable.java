@@ -1,6 +1,5 @@
 package io.coppice.experiments.demo;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -13,8 +12,8 @@ import io.coppice.data.Dataset;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.models.Personalisation;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;

@@ -1,10 +1,9 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;

@@ -1,8 +1,5 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -29,14 +26,15 @@ import io.coppice.page.terminal.RunDisplay;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.SettingsText;
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.SharedReader;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.run.AgentData;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
-import io.coppice.protocol.log.EventLog;
-import io.coppice.protocol.log.SharedReader;
-import io.coppice.run.settings.Settings;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
@@ -146,9 +144,9 @@ public final class Federation implements AutoCloseable {
     if (run.getPrivacy() != null && sharedReader == null) {
       sharedReader = new SharedReader(log.cluster());
     }
-    Optional<TrainingPlan> existing = Plans.find(log, Optional.of(run.getRunId()));
+    Optional<TrainingPlan> existing = TrainingPlans.find(log, Optional.of(run.getRunId()));
     if (existing.isEmpty()) {
-      return Plans.define(log, run, weights);
+      return TrainingPlans.define(log, run, weights);
     }
     Failures.throwIf(
         SettingsText.difference(existing.get().definition(), run),
@@ -175,7 +173,7 @@ public final class Federation implements AutoCloseable {
     if (wanted.isEmpty()) {
       return;
     }
-    Optional<TrainingPlan> newest = Plans.find(log, Optional.empty());
+    Optional<TrainingPlan> newest = TrainingPlans.find(log, Optional.empty());
     if (newest.map(TrainingPlan::countsRawValues).orElse(true)) {
       String id = newest.map(TrainingPlan::id).orElse(Histograms.idBefore(training));
       TrainingPlan run =
@@ -192,7 +190,7 @@ public final class Federation implements AutoCloseable {
       }
     }
     // A log without histograms has a run with other settings, which defining it will say.
-    for (TrainingPlan run : Plans.all(log)) {
+    for (TrainingPlan run : TrainingPlans.all(log)) {
       if (run.countsRawValues()
           && run.dataSpec().equals(LogData.read(wanted.get()))
           && data.plan().statistics().isPresent()) {
@@ -217,7 +215,8 @@ public final class Federation implements AutoCloseable {
                   name,
                   key(directory, name).pair(),
                   ConsentPolicy.of(
-                      Terms.TRIAL.with(Terms.Listed.of(known, DefinitionRules.MIN_PARTNERS, List.of()))),
+                      Terms.TRIAL.with(
+                          Terms.Listed.of(known, DefinitionRules.MIN_PARTNERS, List.of()))),
                   true),
               created(directory.resolve("keepers").resolve(name)),
               new SimpleMeterRegistry());

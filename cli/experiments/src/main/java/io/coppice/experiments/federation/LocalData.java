@@ -1,7 +1,5 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.DeviceLink;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
@@ -18,7 +16,7 @@ import io.coppice.data.partition.Partitioner;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.data.table.SchemaFile;
+import io.coppice.data.table.schema.SchemaFile;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.host.HostServices;
 import io.coppice.planner.DataDefaults;
@@ -30,8 +28,9 @@ import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.planner.Simulation;
 import io.coppice.planner.TrainingDefaults;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;

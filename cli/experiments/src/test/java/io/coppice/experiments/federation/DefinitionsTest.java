@@ -1,17 +1,16 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.statistics.TableHistograms;
-import io.coppice.common.model.Mask;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
@@ -21,11 +20,12 @@ import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.Algorithm;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
-import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ContentDigest;

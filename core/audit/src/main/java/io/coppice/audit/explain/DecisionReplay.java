@@ -1,12 +1,11 @@
 package io.coppice.audit.explain;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.DecisionFigures;
 import io.coppice.audit.RoundReader;
 import io.coppice.audit.RoundReader.Round;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;

@@ -1,20 +1,19 @@
 package io.coppice.audit.explain;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.explain.Explanation.LayerChange;
 import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.MaskInForce;
 import io.coppice.audit.explain.Explanation.Outcome;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundRecords.Found;
-import io.coppice.common.user.UserError;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.pruning.CostModel;
+import io.coppice.common.user.UserError;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.pruning.CostModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.Contributor;

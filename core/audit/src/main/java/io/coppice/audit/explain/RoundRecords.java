@@ -1,15 +1,14 @@
 package io.coppice.audit.explain;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.explain.Explanation.Closing;
 import io.coppice.audit.explain.Explanation.Contribution;
 import io.coppice.audit.explain.Explanation.Facts;
 import io.coppice.audit.explain.Explanation.Opening;
 import io.coppice.audit.explain.Explanation.Rejection;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DroppedSum;

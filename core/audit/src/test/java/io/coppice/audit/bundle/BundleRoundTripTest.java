@@ -1,13 +1,12 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.RandomRecords;

@@ -1,6 +1,5 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,9 +7,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.audit.records.SmallRun;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogFormat;

@@ -1,10 +1,9 @@
 package io.coppice.audit.bundle;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;

@@ -1,12 +1,11 @@
 package io.coppice.audit.records;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;

@@ -1,12 +1,11 @@
 package io.coppice.audit.records;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.Shards;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
@@ -51,7 +50,7 @@ public final class SmallRun {
   /** Defines a run. */
   public static SmallRun define(MemoryEvidence log, TrainingRun definition) {
     log.add(Topic.RUNS, 0, definition.getRunId(), definition);
-    return new SmallRun(log, TrainingPlan.of(definition, Plans.all(log).getLast().since()));
+    return new SmallRun(log, TrainingPlan.of(definition, TrainingPlans.all(log).getLast().since()));
   }
 
   public TrainingPlan run() {

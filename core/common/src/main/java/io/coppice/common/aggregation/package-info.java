@@ -3,4 +3,3 @@
  * wrap.
  */
 package io.coppice.common.aggregation;
-

@@ -9,10 +9,10 @@ import io.coppice.data.Dataset;
 import io.coppice.data.array.NumpyArrays;
 import io.coppice.data.array.NumpyReader;
 import io.coppice.data.image.PublishedData;
-import io.coppice.data.table.ImageTable;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.TableOptions;
-import io.coppice.data.table.TableReader;
+import io.coppice.data.table.reading.ImageTable;
+import io.coppice.data.table.reading.TableReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -66,7 +66,7 @@ final class Formats {
   private static DataSource ofFile(Path file, Function<Path, TableOptions> optionsIn) {
     if (isTable(file)) {
       TableOptions options = optionsIn.apply(file.toAbsolutePath().getParent());
-      return whole(() -> TableReader.read(List.of(file), options, false).build());
+      return whole(() -> TableReader.samples(TableReader.read(List.of(file), options, false)));
     }
     return switch (ending(file)) {
       case "npz" -> NumpyReader.of(NumpyArrays.in(file));
@@ -101,7 +101,7 @@ final class Formats {
           if (images.haveImages()) {
             ImageTable.find(table, images.byName(table.file()));
           }
-          return table.build();
+          return TableReader.samples(table);
         };
     List<Path> children = DataFiles.children(directory);
     List<Path> archives = ending(children, "npz");

@@ -47,7 +47,7 @@ public record AgreedSchema(
   record Guess(
       String options,
       ColumnRole role,
-      ExpectedSchema.Kind kind,
+      ExpectedKind kind,
       boolean numeric,
       boolean codes,
       boolean words,
@@ -82,7 +82,7 @@ public record AgreedSchema(
           new Guess(
               options.about(title),
               column.role(),
-              ExpectedSchema.kind(column, people),
+              ExpectedKind.of(column, people),
               column.original().isNumber(),
               column.holdsCodes(),
               column.hasWords(),
@@ -106,7 +106,7 @@ public record AgreedSchema(
   }
 
   /** The formats that a file may have: its own, or for a new name those of the other files. */
-  List<FileFormat> formatsFor(Path file) {
+  public List<FileFormat> formatsFor(Path file) {
     FileFormat own = formats.get(file.getFileName().toString());
     return own == null ? formats.values().stream().distinct().toList() : List.of(own);
   }
@@ -190,7 +190,7 @@ public record AgreedSchema(
     return bad > MAX_LOST * (good + bad) && good < (1 - MAX_LOST) * goodBefore;
   }
 
-  static DataFormatException misfit(Path file, String why) {
+  public static DataFormatException misfit(Path file, String why) {
     return new DataFormatException(
         "%s does not fit the schema that you agreed to: %s. Correct the export, or state the change in %s. For a different table, delete %s in your directory.",
         file, why, TableOptions.FILE, FILE);

@@ -9,13 +9,13 @@ import java.util.Optional;
  * What the cells of a column say about the notation of their file. {@code 1.850} has two readings;
  * other cells of the column may prove one of them.
  */
-final class CellMarks {
+public final class CellMarks {
 
   /** A column of numbers may have some other cells. */
   static final double NUMBERS = 0.9;
 
   /** A cell with two readings, and its line. */
-  record Doubt(String text, long line) {}
+  public record Doubt(String text, long line) {}
 
   private final long[] proofs = new long[Notation.values().length];
   private final Map<Notation, Long> decimalOrThousands = new EnumMap<>(Notation.class);
@@ -36,7 +36,7 @@ final class CellMarks {
    *
    * @param text not empty
    */
-  void add(String text, long line) {
+  public void add(String text, long line) {
     cells++;
     int start = text.charAt(0) == '-' ? 1 : 0;
     int mark = -1;
@@ -104,35 +104,35 @@ final class CellMarks {
     return isMeasure ? text.substring(end).strip() : "";
   }
 
-  static String withoutUnit(String text, String unit) {
+  public static String withoutUnit(String text, String unit) {
     return !unit.isEmpty() && text.endsWith(unit)
         ? text.substring(0, text.length() - unit.length()).strip()
         : text;
   }
 
   /** The unit that follows the numbers of this column; empty if they have none in common. */
-  String unit() {
+  public String unit() {
     return measured != null && measured.cells >= NUMBERS * cells ? unit : "";
   }
 
   /** Returns the marks of this column without its unit. */
-  CellMarks withoutUnit() {
+  public CellMarks withoutUnit() {
     return unit().isEmpty() ? this : measured;
   }
 
   /** Whether most cells are numbers in this notation. */
-  boolean isNumber(Notation notation) {
+  public boolean isNumber(Notation notation) {
     long doubtful = decimalOrThousands.values().stream().mapToLong(Long::longValue).sum();
     return cells > 0 && whole + doubtful + proofs[notation.ordinal()] >= NUMBERS * cells;
   }
 
   /** Whether some numbers have a percent sign and others do not, so that their units may differ. */
-  boolean isMixed(Notation notation) {
+  public boolean isMixed(Notation notation) {
     return isNumber(notation) && percents > 0 && percents < NUMBERS * cells;
   }
 
   /** Cells that only this notation can read. */
-  long proofs(Notation notation) {
+  public long proofs(Notation notation) {
     return isNumber(notation) ? proofs[notation.ordinal()] : 0;
   }
 
@@ -140,7 +140,7 @@ final class CellMarks {
    * Cells whose reading follows from others: 1850 without a mark means that 1.850 has decimals, and
    * 950 that it has thousands.
    */
-  long hints(Notation notation) {
+  public long hints(Notation notation) {
     if (!isNumber(notation) || !(hasThousands || hasHundreds)) {
       return 0;
     }
@@ -149,7 +149,7 @@ final class CellMarks {
   }
 
   /** The first cell with two readings. */
-  Optional<Doubt> doubt() {
+  public Optional<Doubt> doubt() {
     return isNumber(Notation.POINT) ? Optional.ofNullable(first) : Optional.empty();
   }
 }

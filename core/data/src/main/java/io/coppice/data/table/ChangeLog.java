@@ -152,7 +152,7 @@ public final class ChangeLog {
   }
 
   /** A record without a value deletes an earlier one, but a file lacks the key that tells which. */
-  static void checkTombstone(Path file, TableOptions options) {
+  public static void checkTombstone(Path file, TableOptions options) {
     if (!options.mapping().isForNewRows()) {
       throw refusal(file, "null records (tombstones)", "");
     }

@@ -2,8 +2,10 @@ package io.coppice.data.table;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Feature;
+import io.coppice.data.Labels;
 import io.coppice.data.MissingValues;
 import io.coppice.data.Notation;
+import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,10 +30,13 @@ import java.util.stream.IntStream;
  * The cells of a column, as numbers and as words: only the run's definition says which of the two
  * counts. Words are numbered, because most columns repeat a few.
  */
-final class Column {
+public final class Column {
+
+  /** A column with more different words holds codes or free text. */
+  public static final int MAX_CATEGORIES = 100;
 
   /** The word of an empty cell. */
-  static final int EMPTY = 0;
+  public static final int EMPTY = 0;
 
   /** With more different numbers, a column holds measurements, and needs no words. */
   private static final int MAX_NUMBERS = 10_000;
@@ -107,7 +112,7 @@ final class Column {
     if (agreed.isPresent()) {
       role = agreed.get().role();
       holdsCodes = agreed.get().codes();
-      keepsWords |= role != ColumnRole.VALUES || agreed.get().kind() != ExpectedSchema.Kind.NUMBERS;
+      keepsWords |= role != ColumnRole.VALUES || agreed.get().kind() != ExpectedKind.NUMBERS;
       if (!agreed.get().words()) {
         forgetWords();
       }
@@ -126,7 +131,7 @@ final class Column {
             .isPresent();
   }
 
-  Optional<ColumnSchema> declared() {
+  public Optional<ColumnSchema> declared() {
     return declared;
   }
 
@@ -134,7 +139,7 @@ final class Column {
     return agreed;
   }
 
-  MissingValues missingValues() {
+  public MissingValues missingValues() {
     return missingValues;
   }
 
@@ -143,14 +148,14 @@ final class Column {
   }
 
   /** Whether it is a category, however many values it has, and even if they look like numbers. */
-  boolean holdsCodes() {
+  public boolean holdsCodes() {
     if (holdsCodes == null) {
       holdsCodes =
           isDeclared(ColumnSchema.Kind.CATEGORY)
               || (declared.isEmpty()
                   && hasWords()
                   && (Codes.areIn(this)
-                      || (isKept && !looksNumeric() && different() > TableReview.MAX_VALUES)));
+                      || (isKept && !looksNumeric() && different() > MAX_CATEGORIES)));
     }
     return holdsCodes;
   }
@@ -180,12 +185,12 @@ final class Column {
   }
 
   /** The column's name in a run's definition. */
-  String name() {
+  public String name() {
     return name;
   }
 
   /** What the file calls it. */
-  String title() {
+  public String title() {
     return title;
   }
 
@@ -194,7 +199,7 @@ final class Column {
   }
 
   /** Returns this column as it was before its words were mapped. */
-  Column original() {
+  public Column original() {
     return original;
   }
 
@@ -222,7 +227,7 @@ final class Column {
   }
 
   /** This column as a run with this feature reads it. */
-  Column readAs(Feature feature) {
+  public Column readAs(Feature feature) {
     return feature instanceof Feature.Category category ? listing(category.values()) : this;
   }
 
@@ -242,7 +247,7 @@ final class Column {
     return copy;
   }
 
-  int size() {
+  public int size() {
     return size;
   }
 
@@ -354,7 +359,7 @@ final class Column {
   }
 
   /** Some tools write whole numbers as 3.0. */
-  static String plain(String text, float number) {
+  public static String plain(String text, float number) {
     if (number == Math.rint(number) && text.endsWith("0") && WHOLE.matcher(text).matches()) {
       String whole = text.replaceFirst("[.,]0+$", "");
       return Float.parseFloat(whole) == number ? whole : text;
@@ -388,12 +393,12 @@ final class Column {
   }
 
   /** The number in a cell; NaN if there is none. */
-  float number(int row) {
+  public float number(int row) {
     return numbers[row];
   }
 
   /** The numbers in some rows, without missing values. */
-  double[] numbers(int[] rows) {
+  public double[] numbers(int[] rows) {
     double[] found = new double[rows.length];
     int count = 0;
     for (int row : rows) {
@@ -412,7 +417,7 @@ final class Column {
   }
 
   /** Whether most of these rows have a value. Otherwise a single cell may have decided the role. */
-  boolean isMostlyFilled(int[] rows) {
+  public boolean isMostlyFilled(int[] rows) {
     if (agreed.isPresent()) {
       return agreed.get().mostlyFilled();
     }
@@ -421,33 +426,33 @@ final class Column {
   }
 
   /** Number of cells without a value. */
-  int missing() {
+  public int missing() {
     return missing;
   }
 
   /** False for measurements with many different numbers. */
-  boolean hasWords() {
+  public boolean hasWords() {
     return !dictionary.isEmpty();
   }
 
   /** The word of a cell, as an index into {@link #dictionary}. */
-  int word(int row) {
+  public int word(int row) {
     return words[row];
   }
 
   /** A cell as text; empty for a missing value. */
-  String text(int row) {
+  public String text(int row) {
     return dictionary.get(word(row));
   }
 
   /** Equal for equal cells, however a file writes their number. */
-  long hash(int row) {
+  public long hash(int row) {
     boolean isWord = Float.isNaN(numbers[row]) && hasWords();
     return isWord ? SplitMix64.seed(text(row)) : Float.floatToIntBits(numbers[row] + 0f);
   }
 
   /** All words; the first is that of empty cells. */
-  List<String> dictionary() {
+  public List<String> dictionary() {
     return dictionary;
   }
 
@@ -457,22 +462,22 @@ final class Column {
   }
 
   /** Cells with a value. */
-  int filled() {
+  public int filled() {
     return size - missing;
   }
 
   /** Number of different values. If there are too many to know, all count as different. */
-  int different() {
+  public int different() {
     return hasWords() ? dictionary.size() - 1 : filled();
   }
 
   /** Count, minimum and maximum of the numbers. */
-  DoubleSummaryStatistics range() {
+  public DoubleSummaryStatistics range() {
     return range;
   }
 
   /** Whether no number has a fraction. */
-  boolean areWhole() {
+  public boolean areWhole() {
     return areWhole;
   }
 
@@ -485,14 +490,14 @@ final class Column {
    * Whether nearly all cells are numbers, and none is a name such as a postal code. Limits alone
    * are words: {@code <50} and {@code >50} differ.
    */
-  boolean isNumber() {
+  public boolean isNumber() {
     return isDeclared(ColumnSchema.Kind.NUMBER)
         || (original == this && agreed.isPresent() && agreed.get().numeric())
         || (looksNumeric() && !holdsCodes());
   }
 
   /** Whether it has enough different numbers to name people. */
-  boolean hasManyNumbers() {
+  public boolean hasManyNumbers() {
     return isNumber() && different() >= ColumnRole.MANY;
   }
 
@@ -504,7 +509,7 @@ final class Column {
   }
 
   /** How often each word occurs, without missing values. Empty if there are too many words. */
-  Map<String, Integer> counts() {
+  public Map<String, Integer> counts() {
     int[] counts = countsByWord();
     return IntStream.range(1, counts.length)
         .boxed()
@@ -512,7 +517,7 @@ final class Column {
   }
 
   /** How many cells have a word of some kind. */
-  int count(Predicate<String> kind) {
+  public int count(Predicate<String> kind) {
     int[] counts = countsByWord();
     return IntStream.range(1, counts.length)
         .filter(word -> kind.test(dictionary.get(word)))
@@ -529,7 +534,7 @@ final class Column {
   }
 
   /** The numbers that seem to stand for missing values, such as -9999. */
-  Set<Float> missingValueCodes() {
+  public Set<Float> missingValueCodes() {
     if (codes == null) {
       codes = new TreeSet<>();
       DoubleSummaryStatistics usual = numbersExcept(Column::isUsualCode);
@@ -576,7 +581,7 @@ final class Column {
     return distance > ranges * (others.getMax() - others.getMin());
   }
 
-  ColumnRole role() {
+  public ColumnRole role() {
     if (role == null) {
       ColumnRole guess = ColumnRole.of(this);
       role =
@@ -588,5 +593,14 @@ final class Column {
   /** Overrides the guess. */
   void setRole(ColumnRole given) {
     role = given;
+  }
+
+  /** The words of at least five rows. Messages may reach a log, so they show no others. */
+  public List<String> frequentWords() {
+    Map<String, Integer> counts = counts();
+    return counts.keySet().stream()
+        .filter(word -> counts.get(word) >= RareValueSuppression.MIN_PEOPLE)
+        .sorted(Labels.BY_NUMBER_OR_NAME)
+        .toList();
   }
 }

@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 /**
  * What a column is for, guessed from its title and its cells. Only {@link #VALUES} are features.
  */
-enum ColumnRole {
+public enum ColumnRole {
   VALUES(""),
   /** The user has named it. */
   TOGETHER("groups rows"),
@@ -21,7 +21,7 @@ enum ColumnRole {
   UNUSED("is unused in the schema");
 
   /** With this many distinct names, a column identifies people, however many rows each has. */
-  static final int MANY = 50;
+  public static final int MANY = 50;
 
   /** Up to this many codes, such as A1 to A10, are a category. */
   private static final int FEW = 10;
@@ -116,13 +116,13 @@ enum ColumnRole {
           + "|(19|20)\\d\\d(0[1-9]|1[0-2])(0[1-9]|[12]\\d|3[01])";
 
   /** Why such a column is left out. */
-  final String reason;
+  public final String reason;
 
   ColumnRole(String reason) {
     this.reason = reason;
   }
 
-  boolean isName() {
+  public boolean isName() {
     return this == TOGETHER || this == PEOPLE || this == THINGS;
   }
 
@@ -155,7 +155,7 @@ enum ColumnRole {
   }
 
   /** Whether those places hold the rows, as hospitals do. A region may well be a feature. */
-  static boolean namesSites(Column column) {
+  public static boolean namesSites(Column column) {
     return namesPlaces(column) && title(column.title()).matches(THING);
   }
 
@@ -176,12 +176,12 @@ enum ColumnRole {
   }
 
   /** Whether a title names the person or machine of a time series. Ids of events do not. */
-  static boolean namesSeries(String column) {
+  public static boolean namesSeries(String column) {
     String title = title(column);
     return title.matches(PERSON + "|" + SERIES) || (title.matches(THING) && !title.matches(PLACE));
   }
 
-  static boolean isPerson(String column) {
+  public static boolean isPerson(String column) {
     return title(column).matches(PERSON);
   }
 
@@ -201,12 +201,12 @@ enum ColumnRole {
     return cell.matches(FLAG) && Character.isLetter(cell.charAt(0));
   }
 
-  static boolean isId(String column) {
+  public static boolean isId(String column) {
     return title(column).matches(ID);
   }
 
   /** Whether a field with this title and value says when its record was made. */
-  static boolean isClock(String column, String cell) {
+  public static boolean isClock(String column, String cell) {
     return mayTellTime(column, cell) && !title(column).matches(BIRTH);
   }
 
@@ -216,7 +216,7 @@ enum ColumnRole {
   }
 
   /** Whether a column seems to hold the time until an event, which one of the others may tell. */
-  static boolean isSurvivalTime(Column column, List<Column> others) {
+  public static boolean isSurvivalTime(Column column, List<Column> others) {
     String title = title(column.title());
     boolean fits =
         title.matches(SURVIVAL)
@@ -229,7 +229,7 @@ enum ColumnRole {
   }
 
   /** Whether a column seems to say if an event was seen before the observation ended. */
-  static boolean isEvent(Column column) {
+  public static boolean isEvent(Column column) {
     return column.different() <= 3 && title(column.title()).matches(EVENT);
   }
 

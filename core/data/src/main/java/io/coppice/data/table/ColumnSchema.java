@@ -18,10 +18,10 @@ import java.util.stream.Stream;
  * @param gaps cells that mean a missing value in this column
  * @param unit of its numbers; empty if it is unknown
  */
-record ColumnSchema(
+public record ColumnSchema(
     Kind kind, List<Double> range, List<String> values, List<String> gaps, String unit) {
 
-  enum Kind {
+  public enum Kind {
     NUMBER(ColumnRole.VALUES),
     CATEGORY(ColumnRole.VALUES),
     PERSON(ColumnRole.PEOPLE),
@@ -29,7 +29,7 @@ record ColumnSchema(
     DATE(ColumnRole.DATES),
     UNUSED(ColumnRole.UNUSED);
 
-    final ColumnRole role;
+    public final ColumnRole role;
 
     Kind(ColumnRole role) {
       this.role = role;
@@ -51,7 +51,7 @@ record ColumnSchema(
     }
   }
 
-  ColumnSchema {
+  public ColumnSchema {
     checkArgument(range.isEmpty() || kind == Kind.NUMBER, "only a number has a range.");
     checkArgument(unit.isEmpty() || !range.isEmpty(), "a unit needs a range.");
     checkArgument(values.isEmpty() || kind == Kind.CATEGORY, "only a category has values.");
@@ -69,7 +69,7 @@ record ColumnSchema(
   }
 
   /** Whether it has a range or values, so that a run needs no rows to encode it. */
-  boolean isComplete() {
+  public boolean isComplete() {
     return !range.isEmpty() || !values.isEmpty();
   }
 
@@ -81,7 +81,7 @@ record ColumnSchema(
   }
 
   /** The values without codes for gaps, in the words of the coalition. */
-  Stream<String> categories(String title, TableOptions options) {
+  public Stream<String> categories(String title, TableOptions options) {
     return values.stream()
         .filter(Predicate.not(options.missingValues(title)::contain))
         .map(options.mapping().translation(options.mapping().name(title)))
@@ -89,7 +89,7 @@ record ColumnSchema(
   }
 
   /** The feature of a complete column, with the names of the coalition. */
-  Feature feature(String title, TableOptions options) {
+  public Feature feature(String title, TableOptions options) {
     String name = options.mapping().name(title);
     return kind == Kind.NUMBER
         ? Feature.Number.ofRange(name, range.getFirst(), range.getLast())

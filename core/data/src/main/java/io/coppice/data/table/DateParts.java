@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Joins a date that is spread over columns such as year, month, day and hour. */
-final class DateParts {
+public final class DateParts {
 
   /**
    * One part, by the words in its title, and the numbers that it can have.
@@ -57,7 +57,7 @@ final class DateParts {
 
   private DateParts() {}
 
-  static boolean isOne(Column column) {
+  public static boolean isOne(Column column) {
     return PARTS.stream().anyMatch(part -> part.rest(column).isPresent() && part.fits(column));
   }
 

@@ -9,7 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Reads dates and times of day as seconds. Unlike java.time, it needs no pattern. */
-final class Dates {
+public final class Dates {
 
   static final int DAY = 86_400;
 
@@ -28,7 +28,7 @@ final class Dates {
    *
    * @param isDayFirst whether 01/02/2026 is in February
    */
-  static double seconds(String text, boolean isDayFirst) {
+  public static double seconds(String text, boolean isDayFirst) {
     Matcher clock = CLOCK.matcher(text);
     if (!clock.find()) {
       return DAY * days(text, isDayFirst);

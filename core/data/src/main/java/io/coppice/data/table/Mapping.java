@@ -34,7 +34,7 @@ import org.yaml.snakeyaml.nodes.SequenceNode;
  * The mapping is applied after a table is read. So the file's own titles and cells decide what is
  * hidden, which column names people, and who is one person.
  */
-final class Mapping {
+public final class Mapping {
 
   private static final Map<String, String> EXAMPLES =
       Map.of(
@@ -160,11 +160,11 @@ final class Mapping {
   }
 
   /** Where its owner adds a line. */
-  Path file() {
+  public Path file() {
     return file;
   }
 
-  boolean isForNewRows() {
+  public boolean isForNewRows() {
     return isForNewRows;
   }
 
@@ -176,16 +176,16 @@ final class Mapping {
     return !classes.isEmpty();
   }
 
-  Set<String> missing() {
+  public Set<String> missing() {
     return missing;
   }
 
-  boolean isDeclaredMissing(String name) {
+  public boolean isDeclaredMissing(String name) {
     return missing.stream().anyMatch(name::equalsIgnoreCase);
   }
 
   /** What runs call the column with this title. */
-  String name(String title) {
+  public String name(String title) {
     return columns.getOrDefault(title, title);
   }
 
@@ -200,7 +200,7 @@ final class Mapping {
    *
    * @throws DataFormatException if this mapping does not fit it, or would open a column
    */
-  void applyTo(Table table) {
+  public void applyTo(Table table) {
     List<Column> renamed = rename(table);
     for (String name : missing) {
       Optional<Column> present = table.find(name);
@@ -230,7 +230,7 @@ final class Mapping {
           column.ifPresent(own -> translate(table, "words", own, pairs));
         });
     if (hasClasses()) {
-      Optional<Column> label = ClassColumn.byTitle(table, Optional.empty());
+      Optional<Column> label = LabelColumn.byTitle(table, Optional.empty());
       refuseIf(
           label.isEmpty() && !isForNewRows,
           "'classes' needs to know the label column; add 'label: COLUMN' with one of %s.",
@@ -309,7 +309,7 @@ final class Mapping {
             DataSpec.listed(unused),
             title,
             table.file().getFileName(),
-            found.isEmpty() ? "no values" : DataSpec.listed(MappingAdvice.frequent(column)));
+            found.isEmpty() ? "no values" : DataSpec.listed(column.frequentWords()));
     table.replace(column, column.translated(translation(pairs)));
   }
 
@@ -317,12 +317,12 @@ final class Mapping {
     return words.getOrDefault(name(title), Map.of());
   }
 
-  UnaryOperator<String> classTranslation() {
+  public UnaryOperator<String> classTranslation() {
     return translation(classes);
   }
 
   /** Translates the categories of the column that runs call by this name. */
-  UnaryOperator<String> translation(String name) {
+  public UnaryOperator<String> translation(String name) {
     return words.containsKey(name) ? translation(words.get(name)) : UnaryOperator.identity();
   }
 

@@ -66,7 +66,8 @@ public final class NamedPeople extends SampleGroups {
    * @param content a hash of each sample's values
    * @param names best first
    */
-  NamedPeople(int[] rows, IntToLongFunction content, Optional<Table> table, List<Column> names) {
+  public NamedPeople(
+      int[] rows, IntToLongFunction content, Optional<Table> table, List<Column> names) {
     super(rows.length, content);
     this.table = table;
     this.rows = rows;
@@ -152,7 +153,7 @@ public final class NamedPeople extends SampleGroups {
   }
 
   /** A column with the names in paths such as {@code patient7/1.png}, one for each row. */
-  static Column inPaths(Stream<String> paths) {
+  public static Column inPaths(Stream<String> paths) {
     Column column = new Column("person in the file's path", true);
     column.setRole(ColumnRole.THINGS);
     paths

@@ -6,7 +6,6 @@ import io.coppice.common.NearMiss;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataSpec;
-import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.Vocabulary;
@@ -105,51 +104,51 @@ public final class Table {
   private final Map<String, FileFormat> formats = new LinkedHashMap<>();
   private final List<String> brokenRows = new ArrayList<>();
 
-  Table(TableOptions options, boolean mayNameImages) {
+  public Table(TableOptions options, boolean mayNameImages) {
     this.mayNameImages = mayNameImages;
 
     this.options = options;
   }
 
-  TableOptions options() {
+  public TableOptions options() {
     return options;
   }
 
-  Mapping mapping() {
+  public Mapping mapping() {
     return options.mapping();
   }
 
   /** Whether the owner ignores the column with this title. */
-  boolean isHidden(String title) {
+  public boolean isHidden(String title) {
     return options.ignore().stream().anyMatch(title::equalsIgnoreCase);
   }
 
   /** What people should know about how the table was read. */
-  Notes notes() {
+  public Notes notes() {
     return notes;
   }
 
   /** Places of lines that look like the classes of a table on its side. */
-  List<String> classLines() {
+  public List<String> classLines() {
     return classLines;
   }
 
   /** The {@linkplain #line lines} of new rows with fewer cells than the header. */
-  Set<String> shortLines() {
+  public Set<String> shortLines() {
     return shortLines;
   }
 
   /** By the name of the file. Parquet and Avro need none. */
-  Map<String, FileFormat> formats() {
+  public Map<String, FileFormat> formats() {
     return formats;
   }
 
   /** Place and fault of each row that does not fit the agreed format. */
-  List<String> brokenRows() {
+  public List<String> brokenRows() {
     return brokenRows;
   }
 
-  List<ImageFile> images() {
+  public List<ImageFile> images() {
     return images;
   }
 
@@ -158,7 +157,7 @@ public final class Table {
     return marked.size() == 1 ? marked.stream().findFirst() : Optional.empty();
   }
 
-  void mark(String column) {
+  public void mark(String column) {
     marked.add(column);
   }
 
@@ -172,16 +171,16 @@ public final class Table {
   }
 
   /** All columns with a name that the options do not ignore, and that names no images. */
-  List<Column> columns() {
+  public List<Column> columns() {
     return List.copyOf(columns.values());
   }
 
   /** The columns that all files have, including ignored and nameless ones. */
-  List<Column> allColumns() {
+  public List<Column> allColumns() {
     return all.values().stream().filter(column -> column.size() == rows).toList();
   }
 
-  Optional<Column> find(String title) {
+  public Optional<Column> find(String title) {
     String name = Notation.composed(title);
     Stream<String> alike = columns.keySet().stream().filter(name::equalsIgnoreCase);
     return Optional.ofNullable(columns.get(name)).or(() -> alike.findFirst().map(columns::get));
@@ -192,7 +191,7 @@ public final class Table {
    *
    * @throws DataFormatException if there is none
    */
-  Column column(String name) {
+  public Column column(String name) {
     if (find(name).isEmpty()) {
       throw new DataFormatException("%s has no column %s; it has %s.", file(), name, listed());
     }
@@ -219,11 +218,11 @@ public final class Table {
     return DataSpec.listed(List.copyOf(columns.keySet()));
   }
 
-  int rows() {
+  public int rows() {
     return rows;
   }
 
-  int[] allRows() {
+  public int[] allRows() {
     return IntStream.range(0, rows).toArray();
   }
 
@@ -233,12 +232,12 @@ public final class Table {
   }
 
   /** Where a row comes from, as the start of a message. */
-  String place(int row) {
+  public String place(int row) {
     return part(row).place() + lines[row] + ": ";
   }
 
   /** The file of a row and its line there, such as {@code a.csv:17}. */
-  String line(int row) {
+  public String line(int row) {
     return file(row).getFileName() + ":" + lines[row];
   }
 
@@ -247,18 +246,18 @@ public final class Table {
   }
 
   /** When each row was recorded, if a column tells it. */
-  Optional<TimeColumn> time() {
+  public Optional<TimeColumn> time() {
     return time;
   }
 
   /** Whether the rows have another order than in the files. */
-  boolean isReordered() {
+  public boolean isReordered() {
     return isReordered;
   }
 
   /** Ignored columns count, too: people ignore times because they are no features. */
   private void findTime() {
-    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     time =
         TimeColumn.among(
             allColumns().stream()
@@ -299,7 +298,7 @@ public final class Table {
    * @param header names of all columns, in the order of the cells; empty for those without a name
    * @throws DataFormatException if there are other columns than in the first file
    */
-  void begin(Path file, String place, List<String> header) {
+  public void begin(Path file, String place, List<String> header) {
     List<String> names = new ArrayList<>();
     targets.clear();
     for (String title : header) {
@@ -345,7 +344,7 @@ public final class Table {
    *
    * @param cells by their position
    */
-  boolean skipsDeleted(IntFunction<?> cells) {
+  public boolean skipsDeleted(IntFunction<?> cells) {
     for (int marker : markers) {
       if (ChangeLog.meansDeleted(cells.apply(marker))) {
         deleted.merge(targets.get(marker).title(), 1, Integer::sum);
@@ -378,7 +377,7 @@ public final class Table {
   }
 
   /** A column whose words are known, even if it is ignored. */
-  Optional<Column> any(String name) {
+  public Optional<Column> any(String name) {
     return Optional.ofNullable(all.get(name)).filter(c -> c.size() == rows && c.hasWords());
   }
 
@@ -387,7 +386,7 @@ public final class Table {
    *
    * @param label keeps nothing together, even if its classes are people
    */
-  List<Column> names(ClassColumn label) {
+  public List<Column> names(LabelColumn label) {
     Stream<String> files =
         IntStream.range(0, parts.size() > 1 ? parts.size() : 0).boxed().flatMap(this::fileNames);
     return Stream.concat(all.values().stream(), Stream.of(NamedPeople.inPaths(files)))
@@ -450,9 +449,9 @@ public final class Table {
    * does no harm if another column surely names people, because then five of them must share a
    * category.
    */
-  boolean mayHavePseudonyms(Column column) {
+  public boolean mayHavePseudonyms(Column column) {
     return column.hasManyNumbers()
-        && person(names(ClassColumn.of(this, Optional.empty())))
+        && person(names(LabelColumn.of(this, Optional.empty())))
             .filter(
                 own ->
                     own.role() != ColumnRole.THINGS
@@ -470,7 +469,7 @@ public final class Table {
   }
 
   /** Adds a cell that has a type. */
-  void add(int position, Object cell) {
+  public void add(int position, Object cell) {
     switch (cell) {
       case null -> add(position, "", Float.NaN);
       case Number number -> add(position, Notation.text(number), number.floatValue());
@@ -488,7 +487,7 @@ public final class Table {
    *
    * @param number what the text means; NaN if it is no number
    */
-  void add(int position, String text, float number) {
+  public void add(int position, String text, float number) {
     Column target = targets.get(position);
     String word = Float.isNaN(number) ? Notation.composed(text) : text;
     if (target.missingValues().contain(word, number)) {
@@ -503,7 +502,7 @@ public final class Table {
    *
    * @param line its number in the file
    */
-  void endRow(long line) {
+  public void endRow(long line) {
     if (rows % CHECKED_ROWS == 0) { // texts take further memory
       checkMemory(rows, 0);
     }
@@ -518,7 +517,7 @@ public final class Table {
    *
    * @throws DataFormatException if the memory is too small
    */
-  void expect(long further) {
+  public void expect(long further) {
     if (rows + further > lines.length) {
       long room = Math.max(rows + further + 1, lines.length * 3L / 2);
       checkMemory(room, (room - rows) * BYTES_PER_CELL * all.size());
@@ -534,12 +533,12 @@ public final class Table {
   }
 
   /** Counts a line without data. */
-  void leaveOut() {
+  public void leaveOut() {
     leftOut.set(position++);
   }
 
   /** Takes a column that is no feature out of the table. */
-  void remove(Column column) {
+  public void remove(Column column) {
     removed.add(column.title());
     columns.remove(column.name());
     all.remove(column.name());
@@ -565,7 +564,7 @@ public final class Table {
     columns.put(name, column);
   }
 
-  boolean isInFile(Column column) {
+  public boolean isInFile(Column column) {
     return all.get(column.title()) == column;
   }
 
@@ -583,11 +582,11 @@ public final class Table {
   }
 
   /**
-   * The samples: rows, or windows of successive rows of a file.
+   * Applies the owner's options, mapping and schema. Call it once, after the last row.
    *
-   * @throws DataFormatException if there are none
+   * @throws DataFormatException if they do not fit the table
    */
-  public Dataset build() {
+  public void finish() {
     all.values().forEach(Column::finish);
     noteDeleted();
     if (!mapping().isForNewRows()) {
@@ -608,9 +607,15 @@ public final class Table {
       applySchema();
     }
     findTime();
-    if (!images.isEmpty()) {
-      return ImageTable.read(this);
-    }
+  }
+
+  /**
+   * Sorts any time series, and returns the first row of each sample. A sample is a row, or a window
+   * of successive rows.
+   *
+   * @throws DataFormatException if there are none
+   */
+  public int[] sampleStarts() {
     for (Column column : columns()) {
       if (column.limits() > 0 && column.isNumber()) {
         notes.addItem(
@@ -633,7 +638,7 @@ public final class Table {
               + " one sample (%d).",
           file(), rows, columns.size(), options.window());
     }
-    return TableSamples.of(this, samples);
+    return samples;
   }
 
   /** The options above partition folders count for all of them. */
@@ -649,8 +654,8 @@ public final class Table {
 
   /** The schema's columns that the files must have. Test data may lack the label. */
   private List<String> described() {
-    List<String> labels = options.label().map(List::of).orElse(ClassColumn.DEFAULT_NAMES);
-    boolean lacksLabel = ClassColumn.byTitle(this, Optional.empty()).isEmpty();
+    List<String> labels = options.label().map(List::of).orElse(LabelColumn.DEFAULT_NAMES);
+    boolean lacksLabel = LabelColumn.byTitle(this, Optional.empty()).isEmpty();
     return options.schema().columns().keySet().stream()
         .filter(title -> !mapping().isDeclaredMissing(title) && !removed.contains(title))
         .filter(title -> !(lacksLabel && labels.contains(title)))
@@ -684,7 +689,7 @@ public final class Table {
 
   /** Limits the features to their declared ranges and categories. */
   private void applySchema() {
-    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     label.ifPresent(this::noteUnlistedClasses);
     for (Column column : columns()) {
       if (column.declared().filter(own -> own.kind().role == ColumnRole.VALUES).isEmpty()

@@ -80,12 +80,12 @@ public record TableOptions(
     TableSchema schema,
     Optional<AgreedSchema> agreed) {
 
-  static final String FILE = "data.yaml";
+  public static final String FILE = "data.yaml";
 
   private static final ObjectMapper MAPPER =
       new ObjectMapper().registerModule(new Jdk8Module()).addHandler(new Flags());
 
-  static final TableOptions DEFAULTS = MAPPER.convertValue(Map.of(), TableOptions.class);
+  public static final TableOptions DEFAULTS = MAPPER.convertValue(Map.of(), TableOptions.class);
 
   /** Jackson passes null for keys that the file lacks. */
   public TableOptions {
@@ -128,13 +128,13 @@ public record TableOptions(
   }
 
   /** A file's path from the directory of these options. */
-  Path relative(Path table) {
+  public Path relative(Path table) {
     Path own = mapping.file().toAbsolutePath().getParent().relativize(table.toAbsolutePath());
     return own.startsWith("..") ? table.getFileName() : own;
   }
 
   /** Where the options of a table's file belong: beside it, or above its partition folders. */
-  Path fileFor(Path table) {
+  public Path fileFor(Path table) {
     return relative(table).getNameCount() > 1 ? mapping.file() : table.resolveSibling(FILE);
   }
 
@@ -143,7 +143,7 @@ public record TableOptions(
     return keep.contains(title) || label.filter(title::equalsIgnoreCase).isPresent();
   }
 
-  MissingValues missingValues(String title) {
+  public MissingValues missingValues(String title) {
     return MissingValues.with(
             Stream.concat(
                     gaps.stream(),
@@ -174,7 +174,7 @@ public record TableOptions(
   }
 
   /** Whether {@link #together} names this column. */
-  boolean groupsBy(String title) {
+  public boolean groupsBy(String title) {
     return together.equals(Optional.of(title));
   }
 
@@ -187,7 +187,7 @@ public record TableOptions(
         || !mapping.name(title).equals(title);
   }
 
-  Optional<Notation> notation() {
+  public Optional<Notation> notation() {
     return decimal.map(mark -> mark.equals(".") ? Notation.POINT : Notation.COMMA);
   }
 

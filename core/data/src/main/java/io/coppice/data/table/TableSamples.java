@@ -4,10 +4,8 @@ import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.Feature;
 import io.coppice.data.Labels;
 import io.coppice.data.MissingValues;
-import io.coppice.data.Notes;
 import io.coppice.data.SampleGroups;
 import io.coppice.data.Samples;
 import java.util.ArrayList;
@@ -21,19 +19,54 @@ import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
  * Samples of a table before their preparation. A sample is {@code length} rows from its start on,
  * so windows may overlap and take no further memory.
- *
- * @param classes the column with the classes
- * @param dividing a column that divides the data among agents, so it is no feature
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
-public record TableSamples(
-    Table table, ClassColumn classes, Optional<Column> dividing, int[] starts, int length)
-    implements Samples {
+public abstract class TableSamples implements Samples {
+
+  private final Table table;
+  private final LabelColumn classes;
+  private final Optional<Column> dividing;
+  private final int[] starts;
+  private final int length;
+
+  protected TableSamples(
+      Table table, LabelColumn classes, Optional<Column> dividing, int[] starts, int length) {
+    this.table = table;
+    this.classes = classes;
+    this.dividing = dividing;
+    this.starts = starts;
+    this.length = length;
+  }
+
+  /** Returns other samples of the same table. */
+  protected abstract TableSamples with(
+      LabelColumn classes, Optional<Column> dividing, int[] starts, int length);
+
+  public Table table() {
+    return table;
+  }
+
+  public LabelColumn classes() {
+    return classes;
+  }
+
+  /** A column that divides the data among agents, so it is no feature. */
+  public Optional<Column> dividing() {
+    return dividing;
+  }
+
+  /** The first row of each sample. Do not change it. */
+  public int[] starts() {
+    return starts;
+  }
+
+  /** The rows in a sample. */
+  public int length() {
+    return length;
+  }
 
   /** The rows behind data that no run has prepared yet; empty for images and arrays. */
   public static Optional<TableSamples> of(Dataset data) {
@@ -47,8 +80,8 @@ public record TableSamples(
       return data;
     }
     Dataset rows =
-        new TableSamples(
-                windows.table, windows.classes, windows.dividing, windows.table.allRows(), 1)
+        windows
+            .with(windows.classes, windows.dividing, windows.table.allRows(), 1)
             .labelled(Optional.of(data.target().isPresent()));
     // A whole table also keeps the rows outside all windows, so that no row decides about another.
     return data.size() == windows.starts.length
@@ -57,7 +90,7 @@ public record TableSamples(
   }
 
   /** The rows of some samples, each once. */
-  int[] rows(int[] samples) {
+  public int[] rows(int[] samples) {
     BitSet rows = new BitSet();
     for (int sample : samples) {
       rows.set(starts[sample], starts[sample] + length);
@@ -65,26 +98,18 @@ public record TableSamples(
     return rows.stream().toArray();
   }
 
-  /** The samples with the classes that the table itself suggests. */
-  static Dataset of(Table table, int[] starts) {
-    ClassColumn classes = ClassColumn.of(table, Optional.empty());
-    OutlierCheck.note(table, classes);
-    return new TableSamples(table, classes, Optional.empty(), starts, table.options().window())
-        .labelled(Optional.empty());
-  }
-
   /**
    * Returns these rows with the classes in another column.
    *
    * @param areNumbers whether a run predicts a number; empty if the values decide
    */
-  Dataset labelled(ClassColumn column, Optional<Boolean> areNumbers) {
-    return new TableSamples(table, column, dividing, starts, length).labelled(areNumbers);
+  Dataset labelled(LabelColumn column, Optional<Boolean> areNumbers) {
+    return with(column, dividing, starts, length).labelled(areNumbers);
   }
 
-  private Dataset labelled(Optional<Boolean> areNumbers) {
+  protected final Dataset labelled(Optional<Boolean> areNumbers) {
     if (columns().isEmpty()) {
-      throw new DataFormatException(ClassColumn.onlyOne(table));
+      throw new DataFormatException(LabelColumn.onlyOne(table));
     }
     int[] rows = IntStream.of(starts).map(start -> start + length - 1).toArray();
     Labels labels = classes.labels(table, rows, areNumbers);
@@ -108,9 +133,9 @@ public record TableSamples(
    * @throws DataFormatException if the run reads a column that names people, or one twice, or
    *     leaves the label to a guess
    */
-  Column privateLabel(DataSpec spec, int[] rows) {
+  public Column privateLabel(DataSpec spec, int[] rows) {
     Column label =
-        ClassColumn.byTitle(table, spec.label())
+        LabelColumn.byTitle(table, spec.label())
             .orElseThrow(
                 () ->
                     new DataFormatException(
@@ -146,7 +171,7 @@ public record TableSamples(
   }
 
   /** The titles of the columns that describe a row, without its label. */
-  List<String> featureTitles() {
+  public List<String> featureTitles() {
     Optional<String> label = classes.column().map(Column::title);
     return values().stream()
         .map(Column::title)
@@ -155,7 +180,7 @@ public record TableSamples(
   }
 
   /** The row that has a sample's label. */
-  int lastRow(int sample) {
+  public int lastRow(int sample) {
     return starts[sample] + length - 1;
   }
 
@@ -198,30 +223,6 @@ public record TableSamples(
     return table.columns().stream().anyMatch(column -> column.original() != column);
   }
 
-  /**
-   * A column that a run needs.
-   *
-   * @param all the run's columns
-   * @throws DataFormatException if the table lacks it; the message shows how to map it
-   */
-  Column needed(Feature feature, List<Feature> all) {
-    return table
-        .find(feature.name())
-        .orElseThrow(
-            () ->
-                new DataFormatException(
-                    "%s has no column %s, which the run needs; it has %s.%s",
-                    table.file(),
-                    feature.name(),
-                    DataSpec.listed(features()),
-                    MappingAdvice.forColumns(this, all)));
-  }
-
-  @Override
-  public String adviceOnClasses(DataSpec spec) {
-    return MappingAdvice.forClasses(this, spec);
-  }
-
   private List<Column> columns() {
     return table.columns().stream()
         .filter(column -> !classes.column().equals(Optional.of(column)))
@@ -246,8 +247,7 @@ public record TableSamples(
 
   @Override
   public Optional<Samples> without(String column) {
-    return Optional.of(
-        new TableSamples(table, classes, Optional.of(table.column(column)), starts, length));
+    return Optional.of(with(classes, Optional.of(table.column(column)), starts, length));
   }
 
   @Override
@@ -264,7 +264,7 @@ public record TableSamples(
   @Override
   public Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
     return Optional.of(
-        labelled(label.isEmpty() ? classes : ClassColumn.of(table, label), Optional.of(isNumber)));
+        labelled(label.isEmpty() ? classes : LabelColumn.of(table, label), Optional.of(isNumber)));
   }
 
   @Override
@@ -272,7 +272,7 @@ public record TableSamples(
     Column label = privateLabel(spec, firstRows(data)).listing(spec.classes());
     IntPredicate isGap = hasLabelGap(spec);
     return i ->
-        isGap.test(i) ? "" : ClassColumn.name(table, label, lastRow(i), spec.target().isPresent());
+        isGap.test(i) ? "" : LabelColumn.name(table, label, lastRow(i), spec.target().isPresent());
   }
 
   @Override
@@ -281,12 +281,12 @@ public record TableSamples(
     int[] rows = IntStream.range(0, starts.length).map(this::lastRow).toArray();
     return listed.equals(classes.column())
         ? found
-        : new ClassColumn(listed, classes.remark()).labels(table, rows, Optional.of(false));
+        : new LabelColumn(listed, classes.remark()).labels(table, rows, Optional.of(false));
   }
 
   @Override
   public IntPredicate hasLabelGap(DataSpec spec) {
-    Optional<Column> found = ClassColumn.byTitle(table, spec.label());
+    Optional<Column> found = LabelColumn.byTitle(table, spec.label());
     if (found.isEmpty() || spec.labelGaps().isEmpty()) {
       return _ -> false;
     }
@@ -296,32 +296,8 @@ public record TableSamples(
         gaps.contain(label.hasWords() ? label.text(lastRow(i)) : "", label.number(lastRow(i)));
   }
 
-  @Override
-  public Samples asInputs(DataSpec spec, Notes warnings) {
-    Samples inputs = TableInputs.of(this, spec.columns());
-    SchemaSkew.of(table, spec.columns()).forEach(warnings::add);
-    spec.interval().ifPresent(interval -> SamplingRate.compare(this, interval, warnings));
-    return inputs;
-  }
-
-  @Override
-  public DataSpec propose(Dataset data, List<String> names, Notes notes) {
-    Dataset labelled = data.labelled();
-    return new TableReview(this, labelled, data.grouping(), notes)
-        .propose()
-        .withInterval(table.options().schema().interval().or(() -> SamplingRate.usual(this)))
-        .with(names, labelled.shares(names));
-  }
-
-  /** The features and the label that a run on these labelled samples would read by default. */
-  public List<String> usedColumns(Dataset labelled) {
-    List<String> features =
-        new TableReview(this, labelled, labelled.grouping(), new Notes()).usedColumns();
-    return Stream.concat(features.stream(), label().stream()).toList();
-  }
-
   /** A row for each of the {@link Dataset#sources} of a view. */
-  int[] firstRows(Dataset data) {
+  public int[] firstRows(Dataset data) {
     long[] sources = data.sources();
     return IntStream.range(0, sources.length)
         .filter(i -> sources[i] == i)
@@ -355,7 +331,7 @@ public record TableSamples(
         .flatMap(
             rows ->
                 of(test)
-                    .flatMap(others -> ClassColumn.missingIn(others.table, rows.table))
+                    .flatMap(others -> LabelColumn.missingIn(others.table, rows.table))
                     .map(column -> rows.labelled(column, Optional.empty())))
         .map(train::relabelled)
         .orElse(train);

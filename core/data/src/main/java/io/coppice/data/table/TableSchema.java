@@ -25,7 +25,7 @@ import org.yaml.snakeyaml.nodes.SequenceNode;
  * @param isFromRows whether ranges and categories were taken from real rows
  * @param interval as in {@link io.coppice.data.DataSpec}
  */
-record TableSchema(
+public record TableSchema(
     Map<String, ColumnSchema> columns, boolean isFromRows, Optional<Double> interval) {
 
   static final TableSchema NONE = new TableSchema(Map.of(), false, Optional.empty());
@@ -33,7 +33,7 @@ record TableSchema(
   private static final String FORM =
       "write a column like 'age: {kind: number, range: [0, 120], unit: years, gaps: [999]}' or 'sex: {kind: category, values: [f, m]}'.";
 
-  Optional<ColumnSchema> column(String title) {
+  public Optional<ColumnSchema> column(String title) {
     return Optional.ofNullable(columns.get(title));
   }
 

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * @param missing rows without a readable time
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing) {
+public record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing) {
 
   /** A column with fewer times, such as the day of an export, orders nothing. */
   private static final int MIN_TIMES = 3;

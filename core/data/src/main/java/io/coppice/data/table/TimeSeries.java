@@ -37,7 +37,7 @@ final class TimeSeries {
   }
 
   private List<List<Integer>> find() {
-    ClassColumn label = ClassColumn.of(table, Optional.empty());
+    LabelColumn label = LabelColumn.of(table, Optional.empty());
     List<Column> names = table.names(label);
     // People first. Otherwise one person's rows would shift the windows of all others.
     Stream.concat(table.person(names).stream(), names.reversed().stream())
@@ -96,7 +96,7 @@ final class TimeSeries {
   }
 
   /** Words that tell rows of the same moment apart name machines, whatever their title is. */
-  private void separateSimultaneous(TimeColumn time, List<Column> names, ClassColumn label) {
+  private void separateSimultaneous(TimeColumn time, List<Column> names, LabelColumn label) {
     // Counts series, so that one person with many rows does not change the windows of others.
     if (2 * series.stream().filter(rows -> repeatTimes(time, List.of(rows))).count()
         <= series.size()) {

@@ -1,5 +1,6 @@
 /**
- * Reads tables from text, Excel, JSON and Parquet. It finds out what each column is for, and tells
- * the owner what looks wrong.
+ * A table in memory: its columns, their roles, and the owner's options. Each step has a package
+ * below this one: {@code reading}, {@code schema}, {@code checks}, {@code encoding} and {@code
+ * prediction}.
  */
 package io.coppice.data.table;

@@ -1,7 +1,7 @@
 package io.coppice.engine.nn;
 
-import io.coppice.common.random.SplitMix64;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.random.SplitMix64;
 import java.util.List;
 import java.util.Map;
 import java.util.function.DoubleSupplier;

@@ -3,9 +3,9 @@ package io.coppice.engine.nn;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.common.random.SplitMix64;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.random.SplitMix64;
 import java.util.List;
 import java.util.function.DoubleSupplier;
 import java.util.stream.Stream;

@@ -1,9 +1,9 @@
 package io.coppice.learning.blend;
 
-import io.coppice.data.Dataset;
-import io.coppice.data.Feature;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

@@ -4,10 +4,10 @@ import static io.coppice.common.Preconditions.checkArgument;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
-import io.coppice.data.DataSpec;
-import io.coppice.data.Feature;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.LayerSpec;

@@ -2,15 +2,15 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.Target;
 import io.coppice.data.image.ImageInput;
 import io.coppice.data.image.Images;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
-import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;

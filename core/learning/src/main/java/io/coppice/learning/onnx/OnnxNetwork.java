@@ -3,10 +3,10 @@ package io.coppice.learning.onnx;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.coppice.common.user.DataFormatException;
-import io.coppice.data.DataSpec;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.ActivationFunction;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerSpec;

@@ -1,11 +1,11 @@
 package io.coppice.learning.onnx;
 
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.array.NumpyArrays;
 import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.coppice.learning.onnx;
 
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.array.NumpyArray;
 import io.coppice.data.array.NumpyArrays;
-import io.coppice.common.model.ParameterLayout;
-import io.coppice.common.model.ParameterTensor.Role;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;

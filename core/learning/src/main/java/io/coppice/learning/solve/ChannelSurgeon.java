@@ -1,7 +1,7 @@
 package io.coppice.learning.solve;
 
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
+import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.UnitMasks;

@@ -1,9 +1,9 @@
 package io.coppice.learning.solve;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 
 /** Runs images through a network one by one, and shows what its layers read. Not thread-safe. */

@@ -3,11 +3,11 @@ package io.coppice.learning.solve;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.common.user.DataFormatException;
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.pruning.CompactStack;

@@ -3,10 +3,10 @@ package io.coppice.learning.solve;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.common.user.DataFormatException;
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.pruning.CompactStack;
 import java.io.IOException;

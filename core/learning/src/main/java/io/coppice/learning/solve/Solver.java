@@ -1,7 +1,7 @@
 package io.coppice.learning.solve;
 
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
+import io.coppice.data.Dataset;
 
 /**
  * Sets weights of a network from sums over images, without a gradient. Sums of several data sets

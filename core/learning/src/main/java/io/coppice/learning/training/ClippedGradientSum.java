@@ -1,7 +1,7 @@
 package io.coppice.learning.training;
 
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
+import io.coppice.data.Dataset;
 import io.coppice.pruning.CompactStack;
 import java.util.Arrays;
 import java.util.List;

@@ -1,11 +1,11 @@
 package io.coppice.learning.training;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import java.util.function.BooleanSupplier;

@@ -2,13 +2,13 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Numbers.median;
 
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.RandomMask;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.engine.CpuClock;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
-import io.coppice.common.model.RandomMask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

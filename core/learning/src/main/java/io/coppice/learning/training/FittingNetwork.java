@@ -2,9 +2,9 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.model.Mask;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;

@@ -1,16 +1,16 @@
 package io.coppice.learning.training;
 
-import io.coppice.common.model.DecisionRounds;
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.model.DecisionRounds;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.pruning.CostModel;

@@ -3,13 +3,13 @@ package io.coppice.learning.training;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Collect;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.kernels.GradientTarget;
-import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.pruning.CompactStack;

@@ -1,8 +1,8 @@
 package io.coppice.learning.training;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.engine.CpuClock;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import java.util.function.IntToDoubleFunction;

@@ -1,9 +1,9 @@
 package io.coppice.learning.export;
 
-import io.coppice.data.DataSpec;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;

@@ -2,10 +2,10 @@ package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.data.DataSpec;
-import io.coppice.data.PixelScaling;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.DataSpec;
+import io.coppice.data.PixelScaling;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.LayerSpec;

@@ -1,9 +1,9 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.engine.KernelPolicy;
-import io.coppice.engine.Network;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.onnx.proto.ModelProto;
 

@@ -2,10 +2,10 @@ package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.engine.KernelPolicy;
-import io.coppice.engine.Network;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.engine.KernelPolicy;
+import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;

@@ -1,8 +1,8 @@
 package io.coppice.learning.solve;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Initialisation;

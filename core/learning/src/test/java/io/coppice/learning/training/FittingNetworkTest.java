@@ -3,11 +3,11 @@ package io.coppice.learning.training;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.data.Dataset;
-import io.coppice.engine.Network;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.Dataset;
+import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;

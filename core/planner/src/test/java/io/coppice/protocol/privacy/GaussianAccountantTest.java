@@ -1,7 +1,5 @@
 package io.coppice.protocol.privacy;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -11,7 +9,7 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Plans;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.PrivacyGuarantee;

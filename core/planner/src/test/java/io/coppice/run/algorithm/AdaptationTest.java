@@ -1,21 +1,19 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
-import io.coppice.common.model.Mask;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Plans;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;

@@ -1,19 +1,18 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.common.random.SplitMix64;
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.random.SplitMix64;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.planner.Overrides;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import java.time.Instant;

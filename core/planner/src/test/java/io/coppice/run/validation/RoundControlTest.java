@@ -1,6 +1,5 @@
 package io.coppice.run.validation;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
@@ -9,7 +8,7 @@ import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;

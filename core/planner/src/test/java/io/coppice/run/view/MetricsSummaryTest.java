@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -11,8 +10,8 @@ import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Overrides;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RoundEvaluated;

@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
@@ -10,12 +9,12 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
-import io.coppice.pruning.Growth;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.TestRecords;
 import io.coppice.protocol.ledger.RunState;
-import io.coppice.run.EvaluationRecords;
 import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.pruning.Growth;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAccepted;
@@ -183,7 +182,7 @@ class RunViewTest {
     TrainingRun.Builder prices =
         Definitions.run("run")
             .setLoss(Loss.SQUARED_ERROR)
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 1))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 1, null))
             .setData(
                 DataDefinition.newBuilder()
                     .setClasses(List.of())
@@ -233,7 +232,7 @@ class RunViewTest {
     int first = earlier == null ? 0 : -1;
     TrainingRun.Builder definition =
         Definitions.run(id)
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), classes))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), classes, null))
             .setRounds(evaluations.length + first);
     if (earlier != null) {
       EarlierRound from = new EarlierRound(earlier.run().id(), 0, ByteBuffer.allocate(32));
@@ -362,7 +361,7 @@ class RunViewTest {
   private RunView cutTo(Long maxMacs, int rounds, Evaluation... evaluations) {
     TrainingRun.Builder definition =
         Definitions.run("run")
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2, null))
             .setRounds(rounds);
     definition.getPruning().setPolicy("units");
     definition.setMaxMacs(maxMacs).getPruning().setTargetCost(maxMacs == null ? 0.25 : null);

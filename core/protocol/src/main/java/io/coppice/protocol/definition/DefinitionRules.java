@@ -1,43 +1,36 @@
 package io.coppice.protocol.definition;
 
-import java.util.Objects;
-import io.coppice.schemas.Privacy;
-import io.coppice.schemas.LocalTraining;
-import io.coppice.schemas.UpdateRules;
-import java.time.Duration;
-import static io.coppice.schemas.TensorEncoding.INT64;
-import static io.coppice.schemas.TensorEncoding.INT32;
-import static io.coppice.schemas.TensorEncoding.UFLOAT8;
+import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.schemas.TensorEncoding.BFLOAT16;
 import static io.coppice.schemas.TensorEncoding.FLOAT32;
-import static io.coppice.common.Preconditions.checkArgument;
-import io.coppice.protocol.definition.PrivacyRules;
-import static io.coppice.schemas.DecisionUpload.NOTHING;
+import static io.coppice.schemas.TensorEncoding.INT32;
+import static io.coppice.schemas.TensorEncoding.INT64;
+import static io.coppice.schemas.TensorEncoding.UFLOAT8;
+
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardValues;
-import io.coppice.schemas.DataDefinition;
-import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Encodings;
-import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
-import io.coppice.schemas.ServerOptimiser;
+import io.coppice.schemas.Privacy;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
+import io.coppice.schemas.UpdateRules;
 import io.coppice.schemas.UpdateWeights;
-import java.util.ArrayList;
+import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The rules that a definition must meet to own its run id. They know no algorithm and no network, so all readers of a log agree on them. Agents, keepers and audit check more.
+ * The rules that a definition must meet to own its run id. They know no algorithm and no network,
+ * so all readers of a log agree on them. Agents, keepers and audit check more.
  */
 public final class DefinitionRules {
 
@@ -47,109 +40,164 @@ public final class DefinitionRules {
    */
   public static final int MIN_PARTNERS = 3;
 
-public static final int MIN_KEEPERS = 2;
-public static final int MAX_KEEPERS = 10;
+  public static final int MIN_KEEPERS = 2;
+  public static final int MAX_KEEPERS = 10;
 
-private static final long MAX_MILLIS = Duration.ofDays(365).toMillis();
+  private static final long MAX_MILLIS = Duration.ofDays(365).toMillis();
 
-/** Collects the rules that a definition breaks. */
-public interface Findings {
+  /** Collects the rules that a definition breaks. */
+  public interface Findings {
 
-/**
- * Notes a broken rule, unless the condition holds.
- *
- * @param key of the setting to correct, such as {@code agents.quorum}
- * @param sentence a format for the arguments
- */
-void expect(boolean holds, String key, String sentence, Object... arguments);
-}
+    /**
+     * Notes a broken rule, unless the condition holds.
+     *
+     * @param key of the setting to correct, such as {@code agents.quorum}
+     * @param sentence a format for the arguments
+     */
+    void expect(boolean holds, String key, String sentence, Object... arguments);
+  }
 
-private final TrainingRun run;
-private final Findings problems;
+  private final TrainingRun run;
+  private final Findings problems;
 
-private DefinitionRules(TrainingRun run, Findings problems) { this.run = run; this.problems = problems; }
+  private DefinitionRules(TrainingRun run, Findings problems) {
+    this.run = run;
+    this.problems = problems;
+  }
 
-/** The first rule that a definition breaks, in one sentence; empty if it is valid. */
-public static Optional<String> fault(TrainingRun run) {
-Findings failing = (holds, _, sentence, arguments) -> checkArgument(holds, sentence, arguments);
-try {
-new DefinitionRules(run, failing).ranges();
-checkSettings(run, failing);
-checkUpdates(RunDefinition.stated(run, 0), failing);
-return Optional.empty();
-} catch (IllegalArgumentException e) { return Optional.of(e.getMessage()); }
-}
+  /** The first rule that a definition breaks, in one sentence; empty if it is valid. */
+  public static Optional<String> fault(TrainingRun run) {
+    Findings failing = (holds, _, sentence, arguments) -> checkArgument(holds, sentence, arguments);
+    try {
+      new DefinitionRules(run, failing).ranges();
+      checkSettings(run, failing);
+      checkUpdates(RunDefinition.stated(run, 0), failing);
+      return Optional.empty();
+    } catch (IllegalArgumentException e) {
+      return Optional.of(e.getMessage());
+    }
+  }
 
-/** Checks agents, partners, keys and encodings. Each single value must be in its range already. */
-public static void checkSettings(TrainingRun run, Findings problems) {
-DefinitionRules rules = new DefinitionRules(run, problems);
-rules.agents();
-rules.trustedKeys();
-rules.encodings();
-new PrivacyRules(run, problems).check();
-rules.link();
-}
+  /**
+   * Checks agents, partners, keys and encodings. Each single value must be in its range already.
+   */
+  public static void checkSettings(TrainingRun run, Findings problems) {
+    DefinitionRules rules = new DefinitionRules(run, problems);
+    rules.agents();
+    rules.trustedKeys();
+    rules.encodings();
+    new PrivacyRules(run, problems).check();
+    rules.link();
+  }
 
-/** Checks that the log can sum updates of a run's lengths and limits, with its other settings. */
-public static void checkUpdates(RunDefinition run, Findings problems) {
-TrainingRun definition = run.definition();
-UpdateRules updates = run.updateRules();
-problems.expect(updates.getLastLengths().size() <= definition.getRounds()
-&& updates.getLastLengths().stream().allMatch(length -> length >= 1 && length <= RunDefinition.MAX_PARAMETERS)
-&& updates.getValidationValues() >= 0 && updates.getValidationValues() <= RunDefinition.MAX_PARAMETERS
-&& run.maxWeight(0) >= 1 && run.harmlessNorm(0) >= 0 && run.sensitivity(0) > 0,
-"algorithm", "The lengths or limits of the updates are out of range.");
-problems.expect(!run.hasDifferentialPrivacy() || Double.isFinite(run.sensitivity(0)), "privacy.epsilon", "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.", definition.getAlgorithm());
-boolean hasOnlyDeltas = !run.uploadsIn(run.decisions().first()) && run.firstRound() == 0;
-problems.expect(hasOnlyDeltas || !(run.hasDifferentialPrivacy() || run.hasExactSums()), "pruning.policy", "With privacy.epsilon or exact sums, a run has neither uploads nor initial pruning.");
-LocalTraining training = definition.getTraining();
-problems.expect(!training.getClip() || (!run.isPrivate() && !run.hasExactSums() && training.getWeights() == UpdateWeights.EQUAL), "training.clip", "training.clip needs an open run that averages updates with equal weights; leave it out.");
-int bits = definition.getEncoding().getBits();
-againstBits(definition, run.layout()).ifPresent(reason -> problems.expect(bits == 0, "encoding.bits", "encoding.bits is %d; it must be 0 %s.", bits, reason));
-}
+  /** Checks that the log can sum updates of a run's lengths and limits, with its other settings. */
+  public static void checkUpdates(RunDefinition run, Findings problems) {
+    TrainingRun definition = run.definition();
+    UpdateRules updates = run.updateRules();
+    problems.expect(
+        updates.getLastLengths().size() <= definition.getRounds()
+            && updates.getLastLengths().stream()
+                .allMatch(length -> length >= 1 && length <= RunDefinition.MAX_PARAMETERS)
+            && updates.getValidationValues() >= 0
+            && updates.getValidationValues() <= RunDefinition.MAX_PARAMETERS
+            && run.maxWeight(0) >= 1
+            && run.harmlessNorm(0) >= 0
+            && run.sensitivity(0) > 0,
+        "algorithm",
+        "The lengths or limits of the updates are out of range.");
+    problems.expect(
+        !run.hasDifferentialPrivacy() || Double.isFinite(run.sensitivity(0)),
+        "privacy.epsilon",
+        "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
+        definition.getAlgorithm());
+    boolean hasOnlyDeltas = !run.uploadsIn(run.decisions().first()) && run.firstRound() == 0;
+    problems.expect(
+        hasOnlyDeltas || !(run.hasDifferentialPrivacy() || run.hasExactSums()),
+        "pruning.policy",
+        "With privacy.epsilon or exact sums, a run has neither uploads nor initial pruning.");
+    LocalTraining training = definition.getTraining();
+    problems.expect(
+        !training.getClip()
+            || (!run.isPrivate()
+                && !run.hasExactSums()
+                && training.getWeights() == UpdateWeights.EQUAL),
+        "training.clip",
+        "training.clip needs an open run that averages updates with equal weights; leave it out.");
+    int bits = definition.getEncoding().getBits();
+    againstBits(definition, run.layout())
+        .ifPresent(
+            reason ->
+                problems.expect(
+                    bits == 0,
+                    "encoding.bits",
+                    "encoding.bits is %d; it must be 0 %s.",
+                    bits,
+                    reason));
+  }
 
-/** Checks each single value that the aggregator or the relay computes with. */
-private void ranges() {
-Participation agents = run.getParticipation();
-positive("rounds", run.getRounds());
-positive("agents.expected", agents.getExpectedAgents());
-positive("agents.quorum", agents.getQuorum());
-within("agents.deadline", agents.getDeadlineMillis(), 1, MAX_MILLIS);
-positive("training.local-steps", run.getTraining().getLocalSteps());
-positive("training.learning-rate", run.getTraining().getLearningRate());
-within("training.learning-rate-decay", run.getTraining().getLearningRateDecay(), 0, 1);
-within("shard-values", run.getShardValues(), 1, 4_000_000);
-Encodings encoding = run.getEncoding();
-among("encoding.bits", encoding.getBits(), 0, 8);
-among("encoding.delta", encoding.getDelta(), FLOAT32, BFLOAT16, INT32, INT64);
-among("encoding.importance", encoding.getImportance(), FLOAT32, BFLOAT16, UFLOAT8, INT32, INT64);
-among("encoding.aggregate", encoding.getAggregate(), FLOAT32, BFLOAT16, INT64);
-InitialPruning initial = run.getInitialPruning();
-if (initial != null) {
-positive("pruning.initial.samples", initial.getSamples());
-within("pruning.initial.deadline", initial.getDeadlineMillis(), 1, MAX_MILLIS);
-}
-Privacy privacy = run.getPrivacy();
-if (privacy != null) {
-within("privacy.quorum", privacy.getQuorum(), MIN_PARTNERS, Integer.MAX_VALUE);
-positive("privacy.range", privacy.getRange());
-within("privacy.epsilon", privacy.getEpsilon(), 0.1, 10);
-within("privacy.patience", privacy.getPatienceMillis(), 1, MAX_MILLIS);
-}
-}
+  /** Checks each single value that the aggregator or the relay computes with. */
+  private void ranges() {
+    Participation agents = run.getParticipation();
+    positive("rounds", run.getRounds());
+    positive("agents.expected", agents.getExpectedAgents());
+    positive("agents.quorum", agents.getQuorum());
+    within("agents.deadline", agents.getDeadlineMillis(), 1, MAX_MILLIS);
+    positive("training.local-steps", run.getTraining().getLocalSteps());
+    positive("training.learning-rate", run.getTraining().getLearningRate());
+    within("training.learning-rate-decay", run.getTraining().getLearningRateDecay(), 0, 1);
+    within("shard-values", run.getShardValues(), 1, 4_000_000);
+    Encodings encoding = run.getEncoding();
+    among("encoding.bits", encoding.getBits(), 0, 8);
+    among("encoding.delta", encoding.getDelta(), FLOAT32, BFLOAT16, INT32, INT64);
+    among(
+        "encoding.importance", encoding.getImportance(), FLOAT32, BFLOAT16, UFLOAT8, INT32, INT64);
+    among("encoding.aggregate", encoding.getAggregate(), FLOAT32, BFLOAT16, INT64);
+    InitialPruning initial = run.getInitialPruning();
+    if (initial != null) {
+      positive("pruning.initial.samples", initial.getSamples());
+      within("pruning.initial.deadline", initial.getDeadlineMillis(), 1, MAX_MILLIS);
+    }
+    Privacy privacy = run.getPrivacy();
+    if (privacy != null) {
+      within("privacy.quorum", privacy.getQuorum(), MIN_PARTNERS, Integer.MAX_VALUE);
+      positive("privacy.range", privacy.getRange());
+      within("privacy.epsilon", privacy.getEpsilon(), 0.1, 10);
+      within("privacy.patience", privacy.getPatienceMillis(), 1, MAX_MILLIS);
+    }
+  }
 
-private void positive(String key, Number value) {
-problems.expect(value.doubleValue() > 0 && Double.isFinite(value.doubleValue()), key, "%s is %s; it must be above 0.", key, value);
-}
+  private void positive(String key, Number value) {
+    problems.expect(
+        value.doubleValue() > 0 && Double.isFinite(value.doubleValue()),
+        key,
+        "%s is %s; it must be above 0.",
+        key,
+        value);
+  }
 
-/** An optional value may be null. */
-private void within(String key, Number value, Number low, Number high) {
-problems.expect(value == null || (value.doubleValue() >= low.doubleValue() && value.doubleValue() <= high.doubleValue()), key, "%s is %s; it must be from %s to %s.", key, value, low, high);
-}
+  /** An optional value may be null. */
+  private void within(String key, Number value, Number low, Number high) {
+    problems.expect(
+        value == null
+            || (value.doubleValue() >= low.doubleValue()
+                && value.doubleValue() <= high.doubleValue()),
+        key,
+        "%s is %s; it must be from %s to %s.",
+        key,
+        value,
+        low,
+        high);
+  }
 
-private void among(String key, Object value, Object... allowed) {
-problems.expect(List.of(allowed).contains(value), key, "%s is %s; it must be one of %s.", key, value, List.of(allowed));
-}
+  private void among(String key, Object value, Object... allowed) {
+    problems.expect(
+        List.of(allowed).contains(value),
+        key,
+        "%s is %s; it must be one of %s.",
+        key,
+        value,
+        List.of(allowed));
+  }
 
   /** Why a run cannot be quantised, as the end of a sentence. */
   public static Optional<String> againstBits(TrainingRun run, ParameterLayout layout) {
@@ -162,8 +210,7 @@ problems.expect(List.of(allowed).contains(value), key, "%s is %s; it must be one
     }
     boolean isUsual =
         encoding.getDelta() != FLOAT32
-            && encoding.getAggregate()
-                == (run.getPrivacy() == null ? BFLOAT16 : FLOAT32);
+            && encoding.getAggregate() == (run.getPrivacy() == null ? BFLOAT16 : FLOAT32);
     return isUsual
         ? Optional.empty()
         : Optional.of("if you choose encoding.delta or encoding.aggregate");

@@ -25,7 +25,7 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
     }
     partners(privacy);
     vouchers(privacy);
-    
+
     problems.expect(
         privacy.getPatienceMillis() == null || privacy.getEpsilon() != null,
         "privacy.patience",

@@ -3,4 +3,3 @@
  * audit apply the same ones.
  */
 package io.coppice.protocol.ledger;
-

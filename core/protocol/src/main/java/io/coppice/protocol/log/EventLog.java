@@ -1,11 +1,11 @@
 package io.coppice.protocol.log;
 
-import io.coppice.protocol.definition.DefinitionRules;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.schemas.CheckpointShard;
@@ -196,7 +196,6 @@ public record EventLog(
         .filter(run -> runId.isEmpty() || run.id().equals(runId.get()))
         .reduce((older, newer) -> newer);
   }
-
 
   /**
    * Writes a run's definition to the log, where the services find it.

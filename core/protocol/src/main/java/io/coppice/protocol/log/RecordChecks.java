@@ -1,9 +1,9 @@
 package io.coppice.protocol.log;
 
-import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
@@ -148,7 +148,6 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
           evaluated.getRound(),
           evaluated.getSamples());
     }
-    
   }
 
   // Shared checks

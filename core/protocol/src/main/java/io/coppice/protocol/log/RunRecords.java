@@ -26,7 +26,8 @@ import org.apache.kafka.common.errors.SerializationException;
 public final class RunRecords {
 
   /** Refuses a record by throwing. */
-@FunctionalInterface public interface Check<T> {
+  @FunctionalInterface
+  public interface Check<T> {
     void check(T record) throws UnfitRecordException;
   }
 
@@ -114,12 +115,18 @@ public final class RunRecords {
 
   public Optional<MetricEntry> metric(Entry entry) {
     return metric(entry, _ -> {});
-}
+  }
 
-/** A metric that also passes a check of the caller, who may know the run's classes. */
-public Optional<MetricEntry> metric(Entry entry, Check<MetricEntry> further) {
-return read(entry, serdes.metrics, metric -> { checks.metric(entry, metric); further.check(metric); });
-}
+  /** A metric that also passes a check of the caller, who may know the run's classes. */
+  public Optional<MetricEntry> metric(Entry entry, Check<MetricEntry> further) {
+    return read(
+        entry,
+        serdes.metrics,
+        metric -> {
+          checks.metric(entry, metric);
+          further.check(metric);
+        });
+  }
 
   private <T extends SpecificRecord> Optional<T> read(
       Entry entry, RecordSerde<T> serde, Check<T> check) {

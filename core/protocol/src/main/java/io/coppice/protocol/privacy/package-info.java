@@ -3,4 +3,3 @@
  * unblind a round's sum. docs/privacy-protocol.md has the exact construction.
  */
 package io.coppice.protocol.privacy;
-

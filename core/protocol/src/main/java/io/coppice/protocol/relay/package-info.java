@@ -3,4 +3,3 @@
  * over HTTPS.
  */
 package io.coppice.protocol.relay;
-

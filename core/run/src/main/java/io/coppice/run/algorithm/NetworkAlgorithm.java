@@ -1,22 +1,19 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.InitialParameters;
+import io.coppice.protocol.RefusedException;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
-import io.coppice.protocol.UpdateShape;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
 import java.util.Optional;
 import java.util.function.IntConsumer;
@@ -57,7 +54,6 @@ public abstract class NetworkAlgorithm implements Algorithm {
         "Algorithm %s needs means, not int64; leave the encodings out.",
         name());
   }
-
 
   /** Noise protects against any scaling, and would not hide a refusal. */
   @Override

@@ -1,9 +1,9 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ServerOptimiser;

@@ -1,11 +1,13 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
-import io.coppice.common.model.ParameterLayout;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
@@ -13,18 +15,14 @@ import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ServerStep;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
-import io.coppice.protocol.UpdateShape;
 import io.coppice.run.Values;
-import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
@@ -162,7 +160,8 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   @Override
-  public final List<Integer> lastLengths(TrainingPlan run) { return lengths(run.definition());
+  public final List<Integer> lastLengths(TrainingPlan run) {
+    return lengths(run.definition());
   }
 
   private static int length(TrainingPlan run, int round) {
@@ -176,7 +175,8 @@ public abstract class SumAlgorithm implements Algorithm {
     return new UpdateLimits(
         1,
         Double.POSITIVE_INFINITY,
-        sensitivity <= LARGEST_SENSITIVITY ? sensitivity : Double.POSITIVE_INFINITY, false);
+        sensitivity <= LARGEST_SENSITIVITY ? sensitivity : Double.POSITIVE_INFINITY,
+        false);
   }
 
   @Override

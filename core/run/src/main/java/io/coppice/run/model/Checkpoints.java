@@ -1,13 +1,12 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Shards;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
@@ -37,11 +36,7 @@ public final class Checkpoints {
    *     later rounds begin
    */
   public static List<CheckpointShard> cut(
-      TrainingPlan run,
-      int round,
-      int maskVersion,
-      float[] values,
-      List<Long> aggregatePositions) {
+      TrainingPlan run, int round, int maskVersion, float[] values, List<Long> aggregatePositions) {
     Shards shards = run.shards();
     int count = shards.count(values.length);
     List<CheckpointShard> records = new ArrayList<>();

@@ -1,6 +1,5 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
@@ -10,9 +9,9 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.pruning.Growth;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;

@@ -1,9 +1,8 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
 import io.coppice.pruning.CostModel;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;

@@ -1,11 +1,10 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
 import java.util.Collections;

@@ -1,8 +1,8 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;

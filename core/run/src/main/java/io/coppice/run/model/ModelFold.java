@@ -1,20 +1,20 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.ServerStep;
 import io.coppice.protocol.UpdateShape;
-import io.coppice.run.Values;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.RecordChecks;
 import io.coppice.protocol.log.UnfitRecordException;
+import io.coppice.run.RunModel;
+import io.coppice.run.ServerStep;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;

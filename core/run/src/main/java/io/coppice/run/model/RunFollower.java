@@ -1,7 +1,5 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
@@ -12,6 +10,7 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.privacy.StartModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.LogKeys;

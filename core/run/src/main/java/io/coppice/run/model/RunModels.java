@@ -1,9 +1,8 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunFollower.Start;
 import java.time.Duration;
 import java.util.Optional;

@@ -1,11 +1,10 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunFollower.Listener;
 import io.coppice.schemas.MaskPublished;
 import java.nio.ByteBuffer;

@@ -1,12 +1,11 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.DecisionRounds;
+import io.coppice.common.model.Mask;
 import io.coppice.pruning.IterativePruning;
 import io.coppice.pruning.MagnitudePruning;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;

@@ -1,12 +1,11 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.model.Mask;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.TrainingRun;

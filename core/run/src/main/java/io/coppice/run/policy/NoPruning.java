@@ -1,7 +1,7 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;

@@ -1,13 +1,12 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.model.DecisionRounds;
 import io.coppice.pruning.MaskDecision;
 import io.coppice.pruning.ReconfigurationSchedule;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;

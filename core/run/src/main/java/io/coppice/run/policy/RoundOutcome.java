@@ -1,9 +1,8 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
 import io.coppice.pruning.CostModel;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 
 /**
  * A closed round, as the input of a mask decision. Vectors have one value per parameter, in layout

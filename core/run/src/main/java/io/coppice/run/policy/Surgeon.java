@@ -1,12 +1,11 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.Mask;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;

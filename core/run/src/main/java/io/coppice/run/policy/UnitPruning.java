@@ -1,20 +1,19 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.NetworkSize;
-import io.coppice.common.model.DecisionRounds;
 import io.coppice.pruning.UnitDecision;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ModelDefinition;
@@ -47,7 +46,7 @@ public final class UnitPruning implements MaskPolicy {
    * While a network has learnt nothing, it only finds out how frequent the classes are: the biases
    * of its last layer change as much as that layer's weights. Later they change far less.
    */
-  private static final double MAX_OF_BIASES = 0.05;
+  private static final double MAX_BIAS_TO_WEIGHT_CHANGE = 0.05;
 
   /** What a weight costs besides its multiplications, because files should shrink as well. */
   private static final int MEMORY_COST = 10;
@@ -282,7 +281,7 @@ public final class UnitPruning implements MaskPolicy {
     private boolean learns(RoundOutcome round) {
       String last = run.architecture().stack().parameterised().getLast().layer().name();
       return squaredChange(round, last, ParameterTensor.Role.BIAS)
-          < MAX_OF_BIASES * squaredChange(round, last, ParameterTensor.Role.WEIGHT);
+          < MAX_BIAS_TO_WEIGHT_CHANGE * squaredChange(round, last, ParameterTensor.Role.WEIGHT);
     }
 
     private double squaredChange(RoundOutcome round, String layer, ParameterTensor.Role role) {

@@ -1,14 +1,13 @@
 package io.coppice.run.settings;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.pruning.CostModel;
 import io.coppice.pruning.CostModels;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.SettingType;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;

@@ -1,50 +1,40 @@
 package io.coppice.run.settings;
 
-import io.coppice.schemas.Privacy;
-import java.util.Objects;
-import org.apache.avro.Schema;
-import io.coppice.schemas.UpdateRules;
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.schemas.DecisionUpload.NOTHING;
 
 import io.coppice.data.DataSpec;
 import io.coppice.engine.Network;
-import io.coppice.common.model.ParameterLayout;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.Problem;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
-import io.coppice.protocol.ledger.ShardValues;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
-import io.coppice.schemas.EarlierRound;
-import io.coppice.schemas.Encodings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Loss;
-import io.coppice.schemas.Participation;
+import io.coppice.schemas.Privacy;
 import io.coppice.schemas.ServerOptimiser;
-import io.coppice.schemas.Signatures;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.TrustedKey;
-import io.coppice.schemas.UpdateWeights;
+import io.coppice.schemas.UpdateRules;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
+import org.apache.avro.Schema;
 
 /**
- * Checks whether this version can train by a definition. That takes the protocol's {@link DefinitionRules}, and those of network, data and algorithm. Pruning policies check their own settings.
+ * Checks whether this version can train by a definition. That takes the protocol's {@link
+ * DefinitionRules}, and those of network, data and algorithm. Pruning policies check their own
+ * settings.
  */
 public final class DefinitionValidator {
-
-  
 
   private final TrainingRun run;
   private final List<Problem> problems = new ArrayList<>();
@@ -68,7 +58,6 @@ public final class DefinitionValidator {
       rules.target();
       rules.measuring();
       rules.patience();
-      
     }
     if (rules.problems.isEmpty()) {
       rules.network();
@@ -79,31 +68,55 @@ public final class DefinitionValidator {
     if (rules.problems.isEmpty()) {
       rules.algorithm();
     }
-    if (rules.problems.isEmpty()) { DefinitionRules.checkUpdates(TrainingPlan.of(run, 0), rules::expectByKey); }
-return rules.problems; }
+    if (rules.problems.isEmpty()) {
+      DefinitionRules.checkUpdates(TrainingPlan.of(run, 0), rules::expectByKey);
+    }
+    return rules.problems;
+  }
 
-/** The first problem of a definition from the log, or else a length or limit that it misstates. */
-public static Optional<String> fault(TrainingRun run) {
-return problems(run).stream().map(Problem::sentence).findFirst().or(() -> misstatement(run));
-}
+  /**
+   * The first problem of a definition from the log, or else a length or limit that it misstates.
+   */
+  public static Optional<String> fault(TrainingRun run) {
+    return problems(run).stream().map(Problem::sentence).findFirst().or(() -> misstatement(run));
+  }
 
-/** The aggregator trusts these figures, and a false sensitivity would promise too much privacy. */
-private static Optional<String> misstatement(TrainingRun run) {
-UpdateRules stated = run.getUpdates();
-if (stated == null) { return DefinitionRules.fault(run); }
-UpdateRules computed = TrainingPlan.of(run, 0).updateRules();
-return computed.getSchema().getFields().stream().map(Schema.Field::name).filter(field -> !Objects.equals(stated.get(field), computed.get(field))).findFirst()
-.map(field -> field.equals("tensors") ? "updates.tensors differ from those of algorithm and network." : "updates.%s is %.60s, but algorithm and network give %.60s.".formatted(field, stated.get(field), computed.get(field)));
-}
+  /**
+   * The aggregator trusts these figures, and a false sensitivity would promise too much privacy.
+   */
+  private static Optional<String> misstatement(TrainingRun run) {
+    UpdateRules stated = run.getUpdates();
+    if (stated == null) {
+      return DefinitionRules.fault(run);
+    }
+    UpdateRules computed = TrainingPlan.of(run, 0).updateRules();
+    return computed.getSchema().getFields().stream()
+        .map(Schema.Field::name)
+        .filter(field -> !Objects.equals(stated.get(field), computed.get(field)))
+        .findFirst()
+        .map(
+            field ->
+                field.equals("tensors")
+                    ? "updates.tensors differ from those of algorithm and network."
+                    : "updates.%s is %.60s, but algorithm and network give %.60s."
+                        .formatted(field, stated.get(field), computed.get(field)));
+  }
 
-private void measuring() {
-Privacy privacy = run.getPrivacy();
-expect(privacy == null || "dpsgd-table".equals(run.getAlgorithm()) || (privacy.getValidationRounds() == 0 && privacy.getCalibrationRounds() == 0), Settings.VALIDATION_ROUNDS, "privacy.validation-rounds and privacy.calibration-rounds need a table and privacy.epsilon; leave them out.");
-}
+  private void measuring() {
+    Privacy privacy = run.getPrivacy();
+    expect(
+        privacy == null
+            || "dpsgd-table".equals(run.getAlgorithm())
+            || (privacy.getValidationRounds() == 0 && privacy.getCalibrationRounds() == 0),
+        Settings.VALIDATION_ROUNDS,
+        "privacy.validation-rounds and privacy.calibration-rounds need a table and privacy.epsilon; leave them out.");
+  }
 
-private void expectByKey(boolean holds, String key, String sentence, Object... arguments) {
-if (!holds) { expect(false, Settings.find(key).orElseThrow(), sentence, arguments); }
-}
+  private void expectByKey(boolean holds, String key, String sentence, Object... arguments) {
+    if (!holds) {
+      expect(false, Settings.find(key).orElseThrow(), sentence, arguments);
+    }
+  }
 
   /**
    * What could show single people, in a valid definition. The operator defines runs, so every agent
@@ -130,7 +143,7 @@ if (!holds) { expect(false, Settings.find(key).orElseThrow(), sentence, argument
   private void algorithm() {
     TrainingPlan defined = TrainingPlan.of(run, 0);
     Algorithm algorithm = defined.algorithm();
-    
+
     expect(
         Settings.isTabular(run) || run.getArchitecture().getWidth() == null,
         Settings.WIDTH,
@@ -141,7 +154,6 @@ if (!holds) { expect(false, Settings.find(key).orElseThrow(), sentence, argument
         "In a private run, algorithm %s needs privacy.epsilon, such as 2.",
         algorithm.name());
     algorithm.check(defined, this::expect);
-    
   }
 
   private void range(Setting<?> setting) {
@@ -334,5 +346,4 @@ if (!holds) { expect(false, Settings.find(key).orElseThrow(), sentence, argument
                     SettingType.word(format.colours()),
                     input));
   }
-
 }

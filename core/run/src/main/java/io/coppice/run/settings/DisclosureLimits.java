@@ -1,13 +1,12 @@
 package io.coppice.run.settings;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.List;

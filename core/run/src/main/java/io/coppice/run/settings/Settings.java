@@ -1,8 +1,6 @@
 package io.coppice.run.settings;
 
-import io.coppice.protocol.definition.DefinitionRules;
 import static io.coppice.protocol.definition.DefinitionRules.MIN_PARTNERS;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.run.SettingType.atLeast;
 import static io.coppice.run.SettingType.choice;
 import static io.coppice.run.SettingType.duration;
@@ -11,12 +9,14 @@ import static io.coppice.run.SettingType.whole;
 
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Algorithm;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -936,5 +936,4 @@ public final class Settings {
       return false; // other rules say what is wrong with the network
     }
   }
-
 }

@@ -1,8 +1,7 @@
 package io.coppice.run.validation;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;
 import java.util.Arrays;

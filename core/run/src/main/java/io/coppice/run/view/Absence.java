@@ -95,8 +95,9 @@ public final class Absence {
               "the run uses a key that was replaced or withdrawn. After restoring a backup, repeat"
                   + " 'coppice invite --again' and '--withdraw', and end the run with 'coppice run finish'."
                   + " If a withdrawn partner is really back, the owner can confirm that in 'coppice join'";
-          case DEFINITION -> "the partner's version of Coppice does not know the run's algorithm or network, or finds the definition invalid";
-case LOG ->
+          case DEFINITION ->
+              "the partner's version of Coppice does not know the run's algorithm or network, or finds the definition invalid";
+          case LOG ->
               "the partner's Coppice is too old for the run, or the log is invalid; 'coppice audit verify' checks the log";
         };
   }

@@ -1,16 +1,15 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Figures.count;
 
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Agent;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.keys.PublicKeys;

@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
@@ -10,7 +9,7 @@ import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.run.DeviceBudget;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.PruningPolicy;

@@ -1,9 +1,8 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;

@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -12,8 +11,8 @@ import io.coppice.data.Target;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;

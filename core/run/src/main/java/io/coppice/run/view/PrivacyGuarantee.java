@@ -1,9 +1,8 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.TrainingPlan;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
@@ -14,6 +13,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ShardKind;

@@ -1,10 +1,9 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.RunStopped;
 import java.time.Instant;

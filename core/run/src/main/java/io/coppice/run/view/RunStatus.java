@@ -1,10 +1,9 @@
 package io.coppice.run.view;
 
-import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.ledger.EventText;
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.protocol.ledger.EventText;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;

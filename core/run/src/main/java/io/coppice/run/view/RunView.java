@@ -1,14 +1,9 @@
 package io.coppice.run.view;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.common.model.Mask;
 import io.coppice.learning.export.CompactModel;
-import io.coppice.pruning.CostModel;
-import io.coppice.run.DeviceBudget;
 import io.coppice.protocol.Fault;
-import io.coppice.run.ImportedNetwork;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
@@ -16,15 +11,20 @@ import io.coppice.protocol.ledger.Participant;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.ledger.Status;
-import io.coppice.run.EvaluationRecords;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.pruning.CostModel;
+import io.coppice.run.DeviceBudget;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
@@ -175,7 +175,7 @@ public final class RunView implements AutoCloseable {
 
   /** Views one run from its start. */
   public RunView(EventLog log, TrainingPlan run) {
-    this(log.serdes(), run, log.reader(run.id()), () -> Plans.all(log));
+    this(log.serdes(), run, log.reader(run.id()), () -> TrainingPlans.all(log));
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     reader.followSince(topics(List.of(run)), partition, run.searchedSince());
   }
@@ -212,7 +212,11 @@ public final class RunView implements AutoCloseable {
           runs.size() == 1
               ? new LogReader(log.cluster(), runs.getFirst().id())
               : new LogReader(log.cluster())) {
-        runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, () -> Plans.all(log))));
+        runs.forEach(
+            run ->
+                views.put(
+                    run.id(),
+                    new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log))));
         long since = runs.stream().mapToLong(TrainingPlan::searchedSince).min().orElseThrow();
         reader.followSince(topics(runs), since);
         EventLog.readToEnd(

@@ -1,9 +1,8 @@
 package io.coppice.run.view;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Agent;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;

@@ -1,13 +1,12 @@
 package io.coppice.run.view;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import java.util.List;
 
 /** Turns the models in a log into ones that predict. */
@@ -31,7 +30,7 @@ public final class TrainedModels {
         hasCountedShares(log, run) ? data : data.with(data.classes(), List.of()),
         model.mask(),
         model.parameters(),
-        String.join(" ", PrivacyGuarantee.of(run, () -> Plans.all(log)).ofModel()),
+        String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).ofModel()),
         run.logitOffsets());
   }
 
@@ -40,7 +39,7 @@ public final class TrainedModels {
     if (run.dataSpec().columns().isEmpty() || run.dataSpec().shares().isEmpty()) {
       return false;
     }
-    List<TrainingPlan> all = Plans.all(log);
+    List<TrainingPlan> all = TrainingPlans.all(log);
     String first = run.lineage(all).getLast();
     return all.stream().anyMatch(one -> one.precedes(first) && log.state(one).closedRounds() > 0);
   }

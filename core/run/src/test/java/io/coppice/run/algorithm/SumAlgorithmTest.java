@@ -1,18 +1,17 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.data.Dataset;
 import io.coppice.common.model.Mask;
+import io.coppice.data.Dataset;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Privacy;
@@ -115,7 +114,7 @@ class SumAlgorithmTest {
   @Test
   void onlyDifferentialPrivacyClipsEachUnit() throws InterruptedException {
     assertThat(update(after())).containsExactly(30_000, 40_000);
-    definition.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, null, 0, 0));
+    definition.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, false, null, 0, 0));
     assertThat(update(after())).containsExactly(2990, 3990);
   }
 

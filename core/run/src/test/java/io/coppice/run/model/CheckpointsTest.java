@@ -1,11 +1,10 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.random.SplitMix64;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.Checkpoints.Checkpoint;
 import io.coppice.run.model.Checkpoints.Collector;
 import io.coppice.schemas.CheckpointShard;

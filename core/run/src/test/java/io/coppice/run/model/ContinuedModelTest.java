@@ -1,18 +1,17 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.Target;
-import io.coppice.common.model.Mask;
 import io.coppice.run.LogData;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.PictureFitting;
 import io.coppice.schemas.TrainingRun;

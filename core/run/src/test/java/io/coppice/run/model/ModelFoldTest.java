@@ -1,17 +1,16 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.TestRecords;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
 import io.coppice.protocol.log.LogPosition;
+import io.coppice.run.RunModel;
+import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;

@@ -1,17 +1,16 @@
 package io.coppice.run.model;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.log.IgnoredRecord;
-import io.coppice.protocol.log.RunRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.TestRecords;
 import io.coppice.protocol.ledger.LedgerEvent;
+import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
 import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;

@@ -1,15 +1,14 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.common.random.SplitMix64;
 import io.coppice.common.model.Mask;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;

@@ -1,10 +1,9 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.example.RandomSparse;
 import io.coppice.testing.Repository;
 import java.io.IOException;

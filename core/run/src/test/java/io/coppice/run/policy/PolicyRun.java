@@ -1,10 +1,9 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.pruning.CostModel;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
@@ -36,7 +35,7 @@ final class PolicyRun {
     TrainingRun.Builder run =
         Definitions.run("run")
             .setSeed(7)
-            .setArchitecture(new Architecture("mlp", List.of(1, 8, 8), 3))
+            .setArchitecture(new Architecture("mlp", List.of(1, 8, 8), 3, null))
             .setTraining(Definitions.training(5, 20, 0.5, 1.0))
             .setRounds(1000)
             .setParticipation(new Participation(1, 1, 1000L, null))

@@ -1,20 +1,19 @@
 package io.coppice.page.live;
 
-import java.util.HashSet;
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -89,7 +88,7 @@ public final class LiveLog implements AutoCloseable {
   private final class Follower extends RestartingWorker.Work {
     private final LiveRuns state = new LiveRuns(masks);
     private final Set<String> defined = new HashSet<>();
-private long entries;
+    private long entries;
 
     @Override
     public void run() {
@@ -136,8 +135,11 @@ private long entries;
 
     private void define(Entry entry, LogReader reader) {
       RunRecords.definition(entry, log.serdes(), reader.partitions(Topic.RUNS), new IgnoredLog())
-          .filter(run -> defined.add(run.id())).flatMap(Plans::of)
-          .ifPresent(run -> state.add(new RunView(log.serdes(), run, reader, () -> Plans.all(log))));
+          .filter(run -> defined.add(run.id()))
+          .flatMap(TrainingPlans::of)
+          .ifPresent(
+              run ->
+                  state.add(new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log))));
     }
   }
 }

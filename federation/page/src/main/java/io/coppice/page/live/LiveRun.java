@@ -1,15 +1,14 @@
 package io.coppice.page.live;
 
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader.Entry;
-import io.coppice.protocol.ledger.EventText;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;

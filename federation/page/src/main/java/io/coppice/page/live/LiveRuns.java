@@ -1,12 +1,11 @@
 package io.coppice.page.live;
 
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -1,15 +1,13 @@
 package io.coppice.page.web;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.explain.RoundExplainer;
 import io.coppice.common.user.UserError;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.live.LiveLog;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;

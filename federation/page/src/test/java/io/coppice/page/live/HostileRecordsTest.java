@@ -1,15 +1,14 @@
 package io.coppice.page.live;
 
-import io.coppice.run.TrainingPlan;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;

@@ -1,15 +1,14 @@
 package io.coppice.page.live;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.privacy.RunKeys;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;

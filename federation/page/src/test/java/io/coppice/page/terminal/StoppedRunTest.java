@@ -1,17 +1,16 @@
 package io.coppice.page.terminal;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.common.model.Mask;
+import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
-import io.coppice.protocol.ledger.EventText;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CloseReason;
@@ -55,7 +54,7 @@ class StoppedRunTest {
     try (EmbeddedCluster embedded =
         EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
       EventLog log = EventLog.of(embedded.config());
-      TrainingPlan run = Plans.define(log, Definitions.run("watched").build());
+      TrainingPlan run = TrainingPlans.define(log, Definitions.run("watched").build());
       try (RunView view = new RunView(log, run);
           TransactionalWriter writer = new TransactionalWriter(log.cluster(), "ledger", run.id());
           RunDisplay plain = new PlainDisplay(new PrintWriter(printed), Duration.ofDays(1))) {
@@ -102,7 +101,7 @@ class StoppedRunTest {
     try (EmbeddedCluster embedded =
         EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
       EventLog log = EventLog.of(embedded.config());
-      TrainingPlan run = Plans.define(log, Definitions.run("late").setRounds(1).build());
+      TrainingPlan run = TrainingPlans.define(log, Definitions.run("late").setRounds(1).build());
       finishLongAgo(log, run);
       try (RunView view = new RunView(log, run)) {
         AtomicInteger looks = new AtomicInteger();

@@ -1,7 +1,5 @@
 package io.coppice.partner.card;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -28,10 +26,11 @@ import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
@@ -238,7 +237,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       run.continuesFrom()
           .ifPresent(
               from ->
-                  Plans.all(log).stream()
+                  TrainingPlans.all(log).stream()
                       .takeWhile(earlier -> !earlier.id().equals(run.id())) // no circles
                       .filter(earlier -> earlier.id().equals(from.getRun()))
                       .forEach(

@@ -1,19 +1,18 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.DeviceBudget;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.DeviceBudget;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
@@ -79,7 +78,7 @@ final class FinishedRuns {
    * @return false if a model is still to come
    */
   boolean takeNew(Taker taker) throws InterruptedException {
-    List<TrainingPlan> all = Plans.all(log);
+    List<TrainingPlan> all = TrainingPlans.all(log);
 
     List<String> done = home.lines(FILE);
     List<TrainingPlan> own =
@@ -87,7 +86,9 @@ final class FinishedRuns {
     // A view downloads the reports of all agents, so a run that continues gets none.
     List<RunView> views =
         RunView.of(
-            log, Plans.among(log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList()));
+            log,
+            TrainingPlans.among(
+                log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList()));
     List<RunView> ended = views.stream().filter(view -> view.finished().isPresent()).toList();
     // After a long absence, a run that has beaten its start stands for all before that start.
     Set<String> beaten =

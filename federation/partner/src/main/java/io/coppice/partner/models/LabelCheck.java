@@ -1,21 +1,20 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.table.MappingAdvice;
+import io.coppice.data.table.checks.MappingAdvice;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
@@ -91,7 +90,7 @@ public final class LabelCheck {
   public static Optional<Diagnostic> doubt(
       EventLog log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
     Optional<ClassMetrics> common =
-        Plans.find(log, Optional.of(from.getRun()))
+        TrainingPlans.find(log, Optional.of(from.getRun()))
             .flatMap(run -> RunView.of(log, run).round(from.getRound()))
             .flatMap(RoundProgress::verdict)
             .flatMap(MetricsSummary::classes);

@@ -1,7 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
@@ -13,8 +11,9 @@ import io.coppice.data.Dataset;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
@@ -148,7 +147,7 @@ public final class LocalBaseline {
 
   /** The newest run that has trained with this partner, and had ended at a time. */
   private Optional<RunView> last(Instant at) {
-    return Plans.all(log).reversed().stream()
+    return TrainingPlans.all(log).reversed().stream()
         .filter(finished::isOwn)
         .map(run -> RunView.of(log, run))
         .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())

@@ -1,6 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -8,13 +7,13 @@ import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
+import io.coppice.common.model.Mask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.source.Datasets;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.blend.Blender;
 import io.coppice.learning.blend.Neighbours;
@@ -30,9 +29,9 @@ import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.DeviceBudget;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.DeviceBudget;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.InitialModel;
 import java.io.IOException;
 import java.nio.file.Files;

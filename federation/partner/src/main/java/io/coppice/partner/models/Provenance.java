@@ -1,7 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Lineage.Updates;
 import io.coppice.audit.Violation;
@@ -10,10 +8,11 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.VerifiedLinks;
 import io.coppice.partner.models.Origin.Trust;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.settings.TrainingPlans;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -94,7 +93,7 @@ public record Provenance(PartnerHome home, EventLog log) {
   /** A run and the ancestors that it claims, oldest first, as far as the log has them. */
   private List<TrainingPlan> chain(TrainingPlan run) {
     Map<String, TrainingPlan> unseen = new HashMap<>();
-    Plans.all(log).forEach(one -> unseen.put(one.id(), one));
+    TrainingPlans.all(log).forEach(one -> unseen.put(one.id(), one));
     return Stream.iterate(
             run,
             Objects::nonNull,

@@ -1,16 +1,15 @@
 package io.coppice.partner.python;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.common.user.UserError;
 import io.coppice.common.model.Mask;
+import io.coppice.common.user.UserError;
 import io.coppice.partner.trainer.VerifiedWeights;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.ledger.RunState;
-import io.coppice.run.EvaluationRecords;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.run.EvaluationRecords;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
@@ -55,7 +54,11 @@ final class ScriptEvaluator implements RunFollower.Listener {
     log.checkNotArchived(run);
     script.prepare(run.definition(), false);
     RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());
-    log.read(run, Topic.METRICS, run.since(), entry -> EvaluationRecords.metric(run, records, entry).ifPresent(this::note));
+    log.read(
+        run,
+        Topic.METRICS,
+        run.since(),
+        entry -> EvaluationRecords.metric(run, records, entry).ifPresent(this::note));
     try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
       out.println("Testing the models of run " + run.id() + ".");
       while (true) {

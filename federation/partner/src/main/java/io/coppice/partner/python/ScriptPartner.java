@@ -1,12 +1,11 @@
 package io.coppice.partner.python;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.Approver;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.Invitation;
+import io.coppice.run.TrainingPlan;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

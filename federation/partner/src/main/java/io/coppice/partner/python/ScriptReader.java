@@ -1,7 +1,5 @@
 package io.coppice.partner.python;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import io.coppice.audit.Lineage;
@@ -12,11 +10,13 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.Provenance;
 import io.coppice.partner.trainer.VerifiedWeights;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.relay.Membership;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
@@ -87,7 +87,7 @@ public final class ScriptReader {
   }
 
   private TrainingPlan find(EvidenceSource source) {
-    Optional<TrainingPlan> found = source.find(task.text("run")).map(Plans::require);
+    Optional<TrainingPlan> found = source.find(task.text("run")).map(TrainingPlans::require);
     if (found.isPresent()) {
       return found.get();
     }

@@ -1,6 +1,5 @@
 package io.coppice.partner.python;
 
-import io.coppice.run.TrainingPlan;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Figures;
@@ -10,11 +9,11 @@ import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.partner.trainer.Tester;
 import io.coppice.partner.trainer.Trainer;
-import io.coppice.run.ClientUpdate;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
+import io.coppice.run.ClientUpdate;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.TrainingRun;

@@ -1,7 +1,5 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentService;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
@@ -20,6 +18,8 @@ import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
@@ -88,7 +88,7 @@ public final class TrainerResult {
   /** Hands over the weights once they are there. Returns whether the partner may leave. */
   public boolean look() throws InterruptedException {
     try {
-      return hasNews() && isDone(Plans.all(log));
+      return hasNews() && isDone(TrainingPlans.all(log));
     } catch (RelayException | UnreadableLogException e) {
       sayOnce(UserError.sentence(e));
       lookedAt = List.of();
@@ -188,7 +188,8 @@ public final class TrainerResult {
   /** The order is that of the ledger, so that all partners take the same run. */
   private void takeFirst(List<TrainingPlan> candidates) throws InterruptedException {
     List<TrainingPlan> over =
-        Plans.among(log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList());
+        TrainingPlans.among(
+            log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList());
     List<RunView> views = new ArrayList<>(RunView.of(log, over));
     awaitsRecords = views.removeIf(RunView::isFinishing);
     views.sort(Comparator.comparing(view -> view.finished().orElseThrow().getFinishedAt()));

@@ -1,6 +1,5 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
@@ -9,8 +8,8 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RunFacts;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.Voucher;
+import io.coppice.run.TrainingPlan;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.function.Consumer;

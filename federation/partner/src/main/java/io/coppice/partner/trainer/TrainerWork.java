@@ -1,17 +1,16 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.run.ClientUpdate;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.Values;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateWeights;
 import java.util.ConcurrentModificationException;

@@ -1,23 +1,22 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.run.settings.Plans;
-import io.coppice.run.TrainingPlan;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.Workload;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.LabelCheck;
+import io.coppice.protocol.RefusedException;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
-import io.coppice.protocol.privacy.Voucher;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EarlierRound;
@@ -81,7 +80,8 @@ public final class TrainerWorkload implements Workload {
       say.accept(
           Diagnostic.info(
               "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less.",
-              run.id(), String.join(" ", PrivacyGuarantee.of(run, () -> Plans.all(log)).promise())));
+              run.id(),
+              String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise())));
     }
     joined.add(run);
     return new Session(log, run, count, new TrainerWork(run, trainer, samples, count, say));

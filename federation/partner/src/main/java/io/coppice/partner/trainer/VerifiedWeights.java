@@ -1,12 +1,11 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.audit.Lineage;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.partner.models.Provenance;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.util.function.Consumer;
 
 /** Gives an owner's own network only weights that pass the checks of a partner's current model. */

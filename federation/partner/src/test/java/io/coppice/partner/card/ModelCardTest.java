@@ -7,12 +7,12 @@ import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.inference.Model;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -11,7 +12,6 @@ import io.coppice.data.Feature;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;

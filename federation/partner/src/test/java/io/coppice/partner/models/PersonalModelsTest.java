@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.WholeFile;
+import io.coppice.common.model.Mask;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.OnnxFile;

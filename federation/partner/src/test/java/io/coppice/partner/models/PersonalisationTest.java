@@ -1,13 +1,12 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Scores;
@@ -15,7 +14,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.Personalisation.Skipped;
 import io.coppice.planner.Overrides;
 import io.coppice.run.Footprint;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

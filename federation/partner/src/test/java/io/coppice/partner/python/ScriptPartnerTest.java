@@ -1,12 +1,11 @@
 package io.coppice.partner.python;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;

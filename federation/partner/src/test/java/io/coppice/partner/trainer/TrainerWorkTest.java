@@ -1,17 +1,16 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.PartnerHome;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PartnerHome;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;

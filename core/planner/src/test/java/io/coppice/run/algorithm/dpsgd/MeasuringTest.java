@@ -1,27 +1,26 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.TrainingPlan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.common.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
-import io.coppice.run.AgentData;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.ServerStep;
-import io.coppice.run.Values;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.AgentData;
+import io.coppice.run.RunModel;
+import io.coppice.run.ServerStep;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.MaskPublished;

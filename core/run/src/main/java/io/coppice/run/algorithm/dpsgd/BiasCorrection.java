@@ -1,9 +1,8 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.data.Target;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.data.Target;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import java.util.Map;
 

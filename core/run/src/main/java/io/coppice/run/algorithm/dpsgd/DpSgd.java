@@ -1,6 +1,5 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -8,7 +7,7 @@ import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.settings.Settings;

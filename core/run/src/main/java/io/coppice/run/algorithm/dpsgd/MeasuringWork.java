@@ -1,18 +1,17 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.learning.training.CappedError;
 import io.coppice.learning.training.Scores;
-import io.coppice.run.AgentData;
-import io.coppice.run.ClientUpdate;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.Values;
-import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
+import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumMap;

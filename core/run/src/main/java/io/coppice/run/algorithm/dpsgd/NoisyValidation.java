@@ -1,7 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.run.TrainingPlan;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;

@@ -1,9 +1,8 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.RoundValidated;
 import java.util.Arrays;

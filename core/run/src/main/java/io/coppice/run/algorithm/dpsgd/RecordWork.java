@@ -1,15 +1,14 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.run.ClientUpdate;
-import io.coppice.protocol.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.Values;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -1,7 +1,5 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import java.util.Collections;
-import io.coppice.run.TrainingPlan;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -9,14 +7,13 @@ import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
-import io.coppice.protocol.UpdateShape;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
@@ -108,7 +105,9 @@ public final class TableDpSgd extends DpSgd {
   }
 
   @Override
-  public List<Integer> lastLengths(TrainingPlan run) { return Collections.nCopies(run.definition().getRounds() - run.trainingRounds(), Measurement.VALUES);
+  public List<Integer> lastLengths(TrainingPlan run) {
+    return Collections.nCopies(
+        run.definition().getRounds() - run.trainingRounds(), Measurement.VALUES);
   }
 
   @Override

@@ -1,13 +1,12 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.settings.Settings;
@@ -50,15 +49,14 @@ public final class FedAvg extends NetworkAlgorithm {
     SumRules.check(run, problems);
   }
 
-  /**
-   * An agent counts by the samples of a round, or by all that it has. 
-   */
+  /** An agent counts by the samples of a round, or by all that it has. */
   @Override
   public UpdateLimits limits(TrainingPlan run) {
     LocalTraining training = run.definition().getTraining();
     long usual =
         training.getWeights() == UpdateWeights.SAMPLES ? Long.MAX_VALUE : run.samplesPerRound();
-    return new UpdateLimits(usual, MAX_GRADIENT * training.getLocalSteps(), Double.POSITIVE_INFINITY, true);
+    return new UpdateLimits(
+        usual, MAX_GRADIENT * training.getLocalSteps(), Double.POSITIVE_INFINITY, true);
   }
 
   @Override

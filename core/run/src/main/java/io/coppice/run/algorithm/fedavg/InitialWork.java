@@ -1,14 +1,13 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.InitialPruningProgress;

@@ -1,17 +1,17 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Figures;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Network;
 import io.coppice.learning.training.LocalUpdate;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LocalTraining;

@@ -1,7 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -9,9 +9,9 @@ import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.settings.DataSettings;

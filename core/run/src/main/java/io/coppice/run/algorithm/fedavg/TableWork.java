@@ -1,6 +1,5 @@
 package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
@@ -10,8 +9,8 @@ import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.LocalTraining;

@@ -1,6 +1,5 @@
 package io.coppice.run.algorithm.solve;
 
-import io.coppice.run.TrainingPlan;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Diagnostic;
@@ -14,6 +13,7 @@ import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.solve.Solver;
+import io.coppice.protocol.RefusedException;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientUpdate;
@@ -23,18 +23,15 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
-import io.coppice.protocol.UpdateShape;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TensorEncoding;
@@ -183,7 +180,10 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public List<Integer> lastLengths(TrainingPlan run) { return IntStream.rangeClosed(0, run.lastRound()).mapToObj(round -> solver(run, round).length()).toList();
+  public List<Integer> lastLengths(TrainingPlan run) {
+    return IntStream.rangeClosed(0, run.lastRound())
+        .mapToObj(round -> solver(run, round).length())
+        .toList();
   }
 
   /** A large partner has large sums, so none is an outlier. */

@@ -1,19 +1,18 @@
 package io.coppice.run.algorithm.statistics;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
+import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.SumAlgorithm;
-import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.coppice.run.policy.example;
 
-import io.coppice.run.TrainingPlan;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;

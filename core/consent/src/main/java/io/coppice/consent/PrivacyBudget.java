@@ -1,0 +1,316 @@
+package io.coppice.consent;
+
+import static io.coppice.common.Preconditions.checkArgument;
+
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
+import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
+import io.coppice.schemas.KeeperKeys;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * What all runs with differential privacy together have revealed about one record of an agent. The
+ * agent counts that itself, and believes nobody. Immutable.
+ */
+/*
+ *  A line has the rounds of a run that are spent, or those that are still reserved. Spent rounds
+ *  are counted by the keepers' keys: with the same keys, an honest keeper publishes one sum per
+ *  round, however often a restarted agent sends its update. An operator who plays a definition
+ *  again gets new keys, and pays again.
+ *
+ *  If keepers may be absent, the keys change from round to round. Each round is then sent with one
+ *  set of keys only, and counts in the line of that set. The newest set is the run's last line.
+ */
+public record PrivacyBudget(Map<Key, Rounds> lines) {
+
+  static final PrivacyBudget UNUSED = new PrivacyBudget(Map.of());
+
+  private static final String RESERVED = "reserved";
+
+  /** Marks a run that counts only for the people whom {@link PersonBudgets} admits. */
+  private static final String PER_PERSON = "per-person";
+
+  /** Marks histograms that are given outside the budget. The number of their cohort follows. */
+  private static final String FREE = "free-for-cohort-";
+
+  /** Sums of floating-point numbers may exceed a limit that they exactly reach. */
+  private static final double TOLERANCE = 1 + 1e-9;
+
+  /**
+   * What an owner allows.
+   *
+   * @param epsilon of all runs with differential privacy together; infinite for no limit
+   * @param always whether the agent stays away from runs without differential privacy
+   */
+  public record Limit(double epsilon, boolean always) {
+
+    public static final Limit NONE = new Limit(Double.POSITIVE_INFINITY, false);
+
+    double muSquared() {
+      return isFinite() ? GaussianAccountant.muSquared(epsilon * TOLERANCE) : epsilon;
+    }
+
+    public boolean isFinite() {
+      return Double.isFinite(epsilon);
+    }
+
+    /**
+     * Reads a number or {@code none}, which {@code always} may follow. Without both, it is 8.
+     *
+     * @throws IllegalArgumentException for any other text
+     */
+    public static Limit parse(String text) {
+      String number = text.replaceFirst("always\\s*$", "").strip();
+      checkArgument(
+          number.matches("|none|(?=.*[1-9])\\d{1,3}(\\.\\d+)?"),
+          "'%s' is no limit for epsilon; write a number such as 8, or none, or '8 always'.",
+          text);
+      return new Limit(
+          number.equals("none")
+              ? Double.POSITIVE_INFINITY
+              : number.isEmpty() ? NoiseTerms.DEFAULT_LIMIT : Double.parseDouble(number),
+          text.contains("always"));
+    }
+  }
+
+  record Key(String run, String definition, String keepers) {
+
+    Key(TrainingPlan run, String keepers) {
+      this(run.id(), run.digest(), keepers);
+    }
+
+    boolean isReserved() {
+      return keepers.equals(RESERVED);
+    }
+
+    boolean isSpent() {
+      return !isReserved() && !keepers.equals(PER_PERSON) && !isFree();
+    }
+
+    boolean isFree() {
+      return keepers.startsWith(FREE);
+    }
+  }
+
+  record Rounds(double muSquared, long count) {}
+
+  /**
+   * Reserves a whole run, so that it cannot get stuck half-way.
+   *
+   * @param ended ids of runs that give back the rounds that they have not used
+   * @param isPerPerson whether people have lasting identifiers. A run that has begun stays as it is
+   */
+  PrivacyBudget reserve(TrainingPlan run, Set<String> ended, boolean isPerPerson) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(releasing(ended::contains).lines);
+    if (isPerPerson && !hasSpent(run)) {
+      changed.put(new Key(run, PER_PERSON), new Rounds(0, 0));
+    }
+    changed.putIfAbsent(
+        new Key(run, RESERVED),
+        new Rounds(GaussianAccountant.muSquaredPerRound(run), run.lastRound() + 1));
+    return new PrivacyBudget(changed);
+  }
+
+  /** Notes that a run may count a cohort at no cost. */
+  PrivacyBudget reserveFree(TrainingPlan run, int cohort) {
+    return withCostlessLine(new Key(run, FREE + cohort));
+  }
+
+  /** Notes the keepers' keys of a free run. With other keys, it would get fresh noise. */
+  PrivacyBudget spendFree(TrainingPlan run, Map<String, KeeperKeys> keepers) {
+    return withCostlessLine(key(run, keepers));
+  }
+
+  private PrivacyBudget withCostlessLine(Key key) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.putIfAbsent(key, new Rounds(0, 1));
+    return new PrivacyBudget(changed);
+  }
+
+  boolean isFree(TrainingPlan run) {
+    return lines.keySet().stream()
+        .anyMatch(key -> key.isFree() && key.definition.equals(run.digest()));
+  }
+
+  /** The ids of the runs that have counted a cohort at no cost, or are about to. */
+  List<String> freeRuns(int cohort) {
+    return lines.keySet().stream()
+        .filter(key -> key.keepers.equals(FREE + cohort))
+        .map(Key::run)
+        .toList();
+  }
+
+  /** Counts a round and all before it. */
+  PrivacyBudget spend(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
+    Key own = key(run, keepers);
+    double muSquared = GaussianAccountant.muSquaredPerRound(run);
+    long counted = lines.containsKey(own) ? lines.get(own).count : 0;
+    long before = run.mayLackKeepers() ? spentRounds(run) : counted;
+    long spent = Math.max(round + 1, before);
+    SequencedMap<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.putLast(own, new Rounds(muSquared, counted + spent - before));
+    changed.put(
+        new Key(run, RESERVED), new Rounds(muSquared, Math.max(0, run.lastRound() + 1 - spent)));
+    return new PrivacyBudget(changed);
+  }
+
+  /** Whether a round is counted already, and is not just sent again after a restart. */
+  boolean wouldRepeat(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
+    long next = spentRounds(run);
+    return round < next && (round < next - 1 || !spent(run).getLast().equals(key(run, keepers)));
+  }
+
+  private static Key key(TrainingPlan run, Map<String, KeeperKeys> keepers) {
+    List<?> keys =
+        run.keepers().stream()
+            .map(name -> keepers.containsKey(name) ? keepers.get(name).getX25519() : null)
+            .toList();
+    return new Key(run, Digests.hex(ContentDigest.ofValues("Keepers", keys)));
+  }
+
+  private List<Key> spent(TrainingPlan run) {
+    return spent(run.digest());
+  }
+
+  private List<Key> spent(String digest) {
+    return lines.keySet().stream()
+        .filter(key -> key.isSpent() && key.definition.equals(digest))
+        .toList();
+  }
+
+  private long spentRounds(TrainingPlan run) {
+    return spent(run).stream().mapToLong(key -> lines.get(key).count).sum();
+  }
+
+  boolean hasSpent(TrainingPlan run) {
+    return !spent(run).isEmpty();
+  }
+
+  boolean isPerPerson(TrainingPlan run) {
+    return lines.containsKey(new Key(run, PER_PERSON));
+  }
+
+  /** What the runs with some definitions have spent and reserved, by their digests. */
+  double muSquared(Predicate<String> definitions) {
+    return lines.entrySet().stream()
+        .filter(line -> definitions.test(line.getKey().definition))
+        .mapToDouble(line -> line.getValue().muSquared * line.getValue().count)
+        .sum();
+  }
+
+  /**
+   * What counts against the limit of every person.
+   *
+   * @param isPerPerson whether new people are known to be new
+   */
+  double common(boolean isPerPerson) {
+    return muSquared(
+        definition ->
+            !isPerPerson
+                || lines.keySet().stream()
+                    .noneMatch(
+                        key ->
+                            key.definition.equals(definition) && key.keepers.equals(PER_PERSON)));
+  }
+
+  /** Whether a run has become no dearer since an earlier state. */
+  boolean isWithin(PrivacyBudget before, TrainingPlan run) {
+    Predicate<String> own = run.digest()::equals;
+    return muSquared(own) <= before.muSquared(own) * TOLERANCE;
+  }
+
+  /** Returns this budget without the unused rounds of runs that have ended. */
+  PrivacyBudget releasing(Predicate<String> hasEnded) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.keySet().removeIf(key -> isUnused(key) && hasEnded.test(key.run));
+    return new PrivacyBudget(changed);
+  }
+
+  Stream<String> reservedRuns() {
+    return lines.keySet().stream().filter(this::isUnused).map(Key::run);
+  }
+
+  private boolean isUnused(Key key) {
+    return key.isReserved() || (key.isFree() && spent(key.definition).isEmpty());
+  }
+
+  /** The least that a person in a reserved run spends on all runs together. */
+  double needed(TrainingPlan run) {
+    return isPerPerson(run) ? common(true) + muSquared(run.digest()::equals) : common(false);
+  }
+
+  /**
+   * Why a limit does not allow a run; empty if it does.
+   *
+   * @param all the square of mu of that run and the others together
+   */
+  Optional<String> excess(TrainingPlan run, double all, Limit limit) {
+    if (all <= limit.muSquared()) {
+      return Optional.empty();
+    }
+    List<String> others =
+        lines.keySet().stream()
+            .filter(key -> lines.get(key).muSquared > 0)
+            .filter(key -> key.isSpent() || !key.definition.equals(run.digest()))
+            .map(Key::run)
+            .distinct()
+            .toList();
+    String together =
+        ". Together with "
+            + Figures.list(others, 5)
+            + " that is "
+            + GaussianAccountant.epsilonText(all);
+    return Optional.of(
+        "Run %s needs epsilon %s%s, and you allow %s (%s)."
+            .formatted(
+                run.id(),
+                GaussianAccountant.epsilonText(
+                    GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon())
+                        + run.algorithm().muSquaredOfTraining(run)),
+                others.isEmpty() ? "" : together,
+                String.valueOf(limit.epsilon).replaceFirst("\\.0$", ""),
+                Shell.option("--max-epsilon", "max_epsilon=")));
+  }
+
+  /**
+   * @throws IllegalArgumentException with the first damaged line as its message
+   */
+  static PrivacyBudget parse(List<String> text) {
+    Map<Key, Rounds> lines = new LinkedHashMap<>();
+    for (String line : text) {
+      String[] words = line.split(" ");
+      if (line.matches("(\\S+ ){3}\\d+(\\.\\d+)?([eE]-\\d+)? \\d{1,10}")) {
+        lines.put(
+            new Key(words[0], words[1], words[2]),
+            new Rounds(Double.parseDouble(words[3]), Long.parseLong(words[4])));
+      } else if (!line.isBlank() && !line.startsWith("#")) {
+        throw new IllegalArgumentException(line);
+      }
+    }
+    return new PrivacyBudget(lines);
+  }
+
+  String text() {
+    StringBuilder text =
+        new StringBuilder(
+            "# Run, definition, keepers' keys, mu squared per round, rounds. Never delete a line.\n");
+    lines.forEach(
+        (key, rounds) ->
+            text.append(
+                "%s %s %s %s %s\n"
+                    .formatted(
+                        key.run, key.definition, key.keepers, rounds.muSquared, rounds.count)));
+    return text.toString();
+  }
+}

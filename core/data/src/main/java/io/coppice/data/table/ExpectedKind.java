@@ -1,0 +1,49 @@
+package io.coppice.data.table;
+
+import java.util.Arrays;
+
+/** How an owner expects runs to read a column. */
+public enum ExpectedKind {
+  NUMBERS("numbers"),
+  WORDS("categories"),
+  /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
+  CODES("either kind"),
+  UNREAD("not read"),
+  /** Declared in data.yaml. */
+  MISSING("missing");
+
+  /** With more different numbers, a column holds measurements. */
+  private static final int FEW = 20;
+
+  private final String text;
+
+  ExpectedKind(String text) {
+    this.text = text;
+  }
+
+  /** The kind in the words of the consent form. */
+  public String text() {
+    return text;
+  }
+
+  /** The agreed or declared kind, or else a guess from these rows. */
+  public static ExpectedKind of(Column column, int[] rows) {
+    if (column.agreed().isPresent()) {
+      return column.agreed().get().kind();
+    }
+    if (column.isDeclared(ColumnSchema.Kind.NUMBER)
+        || column.isDeclared(ColumnSchema.Kind.CATEGORY)) {
+      return column.isNumber() ? ExpectedKind.NUMBERS : ExpectedKind.WORDS;
+    }
+    double[] numbers = column.numbers(rows);
+    long texts = Arrays.stream(rows).filter(column::isText).count();
+    if (2 * texts > rows.length) {
+      return ExpectedKind.WORDS;
+    }
+    return numbers.length > texts
+            && !column.holdsCodes()
+            && Arrays.stream(numbers).distinct().limit(FEW + 1).count() > FEW
+        ? ExpectedKind.NUMBERS
+        : ExpectedKind.CODES;
+  }
+}

@@ -1,0 +1,251 @@
+package io.coppice.data.table.checks;
+
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.random.SplitMix64;
+import io.coppice.data.Bounds;
+import io.coppice.data.Notation;
+import io.coppice.data.Notes;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.table.Column;
+import io.coppice.data.table.ColumnRole;
+import io.coppice.data.table.DateParts;
+import io.coppice.data.table.LabelColumn;
+import io.coppice.data.table.Table;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * Finds outliers and columns with two units. Its notes name lines but no cells, because others may
+ * read an agent's log.
+ */
+public final class OutlierCheck {
+
+  /** Fewer values are outliers, not a second unit. */
+  private static final int MIN = 5;
+
+  /** Pounds are 2.2 times kilograms. Like the next one, this is the logarithm of a factor. */
+  private static final double JUMP = Math.log(2);
+
+  /** Measurements in one unit rarely leave so wide a range empty. */
+  private static final double WIDE = Math.log(5);
+
+  /** Two units are this many deviations of the wider side apart. Two populations overlap more. */
+  private static final double APART = 4;
+
+  private static final int MAX_LINES = 2;
+
+  /** A larger table is searched for two units only if a sample of this size shows them. */
+  private static final int SAMPLE = 50_000;
+
+  private final Table table;
+  private final Column column;
+  private final Optional<Column> classes;
+  private final int stride;
+
+  /** The rows with a number other than 0. {@link #logs} has the logarithms of their magnitudes. */
+  private final int[] rows;
+
+  private final double[] logs;
+
+  private OutlierCheck(Table table, Column column, Optional<Column> classes, int stride) {
+    this.table = table;
+    this.column = column;
+    this.classes = classes;
+    this.stride = stride;
+    this.rows =
+        IntStream.range(0, table.rows() / stride)
+            .map(i -> i * stride + Math.floorMod(SplitMix64.seed(i), stride)) // rows may alternate
+            .filter(row -> Math.abs(column.number(row)) > 0)
+            .toArray();
+    this.logs =
+        Arrays.stream(rows).mapToDouble(row -> Math.log(Math.abs(column.number(row)))).toArray();
+  }
+
+  /** Adds what it finds to the table's notes. */
+  public static void note(Table table, LabelColumn label) {
+    Optional<Column> classes =
+        label.column().filter(column -> column.different() <= RareValueSuppression.MIN_COUNTED);
+    Notes notes = table.notes();
+    long[] persons = LongStream.range(0, table.rows()).toArray();
+    for (Column column : table.columns()) {
+      if (column.role() == ColumnRole.VALUES
+          && column.isNumber()
+          && !DateParts.isOne(column)
+          && column.different() > MIN
+          && column.filled() >= RareValueSuppression.MIN_COUNTED) {
+        int stride = Math.ceilDiv(table.rows(), SAMPLE);
+        OutlierCheck values = new OutlierCheck(table, column, classes, stride);
+        values
+            .twoUnits()
+            .flatMap(
+                where ->
+                    stride == 1
+                        ? Optional.of(where)
+                        : new OutlierCheck(table, column, classes, 1).twoUnits())
+            .ifPresentOrElse(
+                where ->
+                    notes.warnItem(
+                        "mixed-units",
+                        "These columns seem to mix two units; if so, convert them: %s.",
+                        where),
+                () ->
+                    values
+                        .outliers(persons)
+                        .ifPresent(
+                            where ->
+                                notes.warnItem(
+                                    "outliers",
+                                    "Check these outliers for typing errors: %s.",
+                                    where)));
+      }
+    }
+  }
+
+  private Optional<String> outliers(long[] persons) {
+    Bounds common = Bounds.of(column::number, persons).orElse(Bounds.NONE);
+    if (common.widened().low() <= column.range().getMin()
+        && column.range().getMax() <= common.widened().high()) {
+      return Optional.empty();
+    }
+    Bounds usual = plausible(common);
+    Set<Float> codes = column.missingValueCodes();
+    int[] far =
+        IntStream.range(0, table.rows())
+            .filter(row -> column.number(row) < usual.low() || column.number(row) > usual.high())
+            .filter(row -> !codes.contains(column.number(row))) // these get their own warning
+            .toArray();
+    return far.length == 0
+        ? Optional.empty()
+        : Optional.of(column.name() + " (" + lines(far) + ")");
+  }
+
+  /** Amounts and counts have long tails. The further a tail reaches, the further it may go on. */
+  private Bounds plausible(Bounds common) {
+    Bounds wide = common.widened();
+    double size =
+        Arrays.stream(column.numbers(table.allRows()))
+            .map(x -> Math.abs(Math.clamp(x, common.low(), common.high())))
+            .average()
+            .orElse(0);
+    return size == 0
+        ? wide
+        : new Bounds(
+            (float) Math.min(wide.low(), common.low() * Math.max(1, -common.low() / size)),
+            (float) Math.max(wide.high(), common.high() * Math.max(1, common.high() / size)));
+  }
+
+  private String lines(int[] some) {
+    return Arrays.stream(some)
+            .limit(MAX_LINES)
+            .mapToObj(table::line)
+            .collect(Collectors.joining(", "))
+        + (some.length <= MAX_LINES ? "" : ", ...");
+  }
+
+  private Optional<String> twoUnits() {
+    return rows.length
+            < Math.max(
+                RareValueSuppression.MIN_COUNTED, SchemaSkew.SPARSE * column.filled() / stride)
+        ? Optional.empty()
+        : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
+  }
+
+  /** A change point by least squares. A trend has one, too, but makes no jump there. */
+  private Optional<String> jump() {
+    int size = logs.length;
+    double mean = mean(0, size);
+    double sum = 0;
+    double explained = 0;
+    int best = 0;
+    for (int i = 1; i < size; i++) {
+      sum += logs[i - 1] - mean;
+      double gain = sum * sum / i / (size - i);
+      if (gain > explained) {
+        explained = gain;
+        best = i;
+      }
+    }
+    int at = best;
+    if (at < 2 * MIN || at > size - 2 * MIN) {
+      return Optional.empty();
+    }
+    double step = mean(at, size) - mean(0, at);
+    double nearby = mean(at, at + MIN) - mean(at - MIN, at);
+    double spread = Math.max(deviation(0, at), deviation(at, size));
+    boolean jumps =
+        Math.abs(step) >= JUMP
+            && Math.abs(step) >= APART * spread
+            && nearby / step > 0.5
+            && (logs[at] - logs[at - 1]) / step > 0.25;
+    return jumps && mayBeUnits(i -> i >= at)
+        ? Optional.of(format("from %s on, its values are %s", table.line(rows[at]), times(step)))
+        : Optional.empty();
+  }
+
+  /** The rows of two laboratories may be mixed. */
+  private Optional<String> twoRanges() {
+    double[] sorted = Arrays.stream(logs).sorted().toArray();
+    for (int at = MIN; at <= sorted.length - MIN; at++) {
+      if (sorted[at] - sorted[at - 1] < WIDE) {
+        continue;
+      }
+      double limit = sorted[at];
+      boolean areFewHigh = 2 * at >= sorted.length;
+      IntPredicate isOdd = i -> (logs[i] >= limit) == areFewHigh;
+      if (mayBeUnits(isOdd)) {
+        int[] odd = IntStream.range(0, rows.length).filter(isOdd).map(i -> rows[i]).toArray();
+        double step = sorted[(at + sorted.length) / 2] - sorted[at / 2];
+        return Optional.of(
+            format(
+                "%,d values are %s: %s", odd.length, times(areFewHigh ? step : -step), lines(odd)));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Not if one side is a code such as 999, or if the sides are just different classes. */
+  private boolean mayBeUnits(IntPredicate isOdd) {
+    int[] odd = IntStream.range(0, rows.length).filter(isOdd).map(i -> rows[i]).toArray();
+    int[] usual =
+        IntStream.range(0, rows.length).filter(isOdd.negate()).map(i -> rows[i]).toArray();
+    return Stream.of(odd, usual)
+            .allMatch(
+                side -> Arrays.stream(column.numbers(side)).distinct().limit(MIN).count() == MIN)
+        && classes.map(label -> overlap(label, odd, usual) > 0.2).orElse(true);
+  }
+
+  /** 1 if both sides have the same shares of classes, 0 if they have no class in common. */
+  private static double overlap(Column label, int[] one, int[] other) {
+    return IntStream.range(0, label.dictionary().size())
+        .mapToDouble(word -> Math.min(share(label, word, one), share(label, word, other)))
+        .sum();
+  }
+
+  private static double share(Column label, int word, int[] rows) {
+    return (double) Arrays.stream(rows).filter(row -> label.word(row) == word).count()
+        / rows.length;
+  }
+
+  private double mean(int from, int to) {
+    return Arrays.stream(logs, from, to).average().orElseThrow();
+  }
+
+  private double deviation(int from, int to) {
+    double mean = mean(from, to);
+    return Math.sqrt(
+        Arrays.stream(logs, from, to).map(x -> (x - mean) * (x - mean)).sum() / (to - from));
+  }
+
+  private static String times(double step) {
+    return format(
+        "about %s times %s",
+        Notation.plain(Math.exp(Math.abs(step)), 2), step > 0 ? "larger" : "smaller");
+  }
+}

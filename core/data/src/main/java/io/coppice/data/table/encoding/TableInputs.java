@@ -1,0 +1,298 @@
+package io.coppice.data.table.encoding;
+
+import static io.coppice.common.Numbers.floats;
+
+import io.coppice.common.Figures;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Bounds;
+import io.coppice.data.Feature;
+import io.coppice.data.Microaggregation;
+import io.coppice.data.Notes;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.Samples;
+import io.coppice.data.Vocabulary;
+import io.coppice.data.table.Column;
+import io.coppice.data.table.Table;
+import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.checks.MappingAdvice;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.DoubleUnaryOperator;
+import java.util.stream.IntStream;
+
+/**
+ * Samples of a table as inputs of a network, prepared as the run says.
+ *
+ * @param columns of this table, in the order of {@code wanted}
+ * @param inputs for each category and each row of a window, the input of each word of its column;
+ *     null for numbers
+ * @param encodings for each column of numbers, its inputs; null for categories
+ * @param rounding of cells before they become ramps, by the position of their first input
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record TableInputs(
+    Table table,
+    List<Feature> wanted,
+    List<Column> columns,
+    List<List<int[]>> inputs,
+    List<List<Feature.Input>> encodings,
+    Map<Integer, DoubleUnaryOperator> rounding,
+    int[] starts,
+    int length)
+    implements Samples {
+
+  /**
+   * Finds the run's columns in a table.
+   *
+   * @throws DataFormatException if one is missing
+   */
+  static TableInputs of(TableSamples samples, List<Feature> features) {
+    Table table = samples.table();
+    List<Column> columns = new ArrayList<>();
+    List<List<int[]>> inputs = new ArrayList<>();
+    for (Feature feature : features) {
+      Column column = MappingAdvice.require(samples, feature, features);
+      if (samples.dividing().equals(Optional.of(column))) {
+        throw new DataFormatException(
+            "%s is a feature of the run, so it cannot also divide the data among agents.",
+            column.name());
+      }
+      column = column.readAs(feature);
+      columns.add(column);
+      inputs.add(
+          feature instanceof Feature.Category words
+              ? Collections.nCopies(samples.length(), inputs(words, column, table))
+              : null);
+    }
+    List<List<Feature.Input>> encodings =
+        features.stream()
+            .map(f -> f instanceof Feature.Number number ? number.encoding() : null)
+            .toList();
+    return new TableInputs(
+        table, features, columns, inputs, encodings, Map.of(), samples.starts(), samples.length());
+  }
+
+  private static int[] inputs(Feature.Category category, Column column, Table table) {
+    if (!column.hasWords()) {
+      throw new DataFormatException(
+          "%s: %s has too many different values; the run expects %d categories.",
+          table.file(), column.name(), category.values().size());
+    }
+    Vocabulary words = new Vocabulary(category.values());
+    return column.dictionary().stream()
+        .mapToInt(words::indexOf)
+        .map(input -> input < 0 ? category.values().size() : input)
+        .toArray();
+  }
+
+  @Override
+  public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
+    List<List<int[]>> merged = new ArrayList<>(inputs);
+    for (int f = 0; f < wanted.size(); f++) {
+      if (wanted.get(f) instanceof Feature.Category category) {
+        merged.set(f, new ArrayList<>());
+        boolean mayName = table.mayHavePseudonyms(columns.get(f));
+        if (mayName) {
+          notes.warnItem(
+              "codes-as-pseudonyms",
+              "These numbers could be pseudonyms, so all are treated as 'other': %s. If they are codes, add 'schema: {COLUMN: category}' to data.yaml.",
+              category.name());
+        }
+        long changed = 0;
+        for (int i = 0; i < length; i++) {
+          int[] found = inputsOf(samples, f, i);
+          int[] moves = moves(found, mayName ? new long[found.length] : persons, category.inputs());
+          merged
+              .get(f)
+              .add(Arrays.stream(inputs.get(f).get(i)).map(input -> moves[input]).toArray());
+          changed += Arrays.stream(found).filter(input -> moves[input] != input).count();
+        }
+        if (changed > 0) {
+          notes.addItem(
+              "For privacy, categories of too few people are replaced by 'other' or by the most frequent one: %s.",
+              category.name() + " (" + Figures.count(changed, "cell") + ")");
+        }
+      }
+    }
+    notes.addIf(
+        wanted.stream().anyMatch(Feature.Number.class::isInstance),
+        "For privacy, numbers are rounded to values that at least five people share.");
+    return rounded(merged, samples, persons);
+  }
+
+  /**
+   * For ramps it rounds the cells, so no knot can split a group of five. Rounding each ramp would
+   * not do: two neighbouring ones could differ in one person.
+   */
+  private Samples rounded(List<List<int[]>> words, int[] samples, long[] persons) {
+    Map<Integer, Microaggregation> levels = new HashMap<>();
+    Map<Integer, DoubleUnaryOperator> cells = new HashMap<>();
+    float[] values = new float[samples.length];
+    int position = 0;
+    for (int f = 0; f < wanted.size(); f++) {
+      for (int i = 0; i < length && wanted.get(f) instanceof Feature.Number number; i++) {
+        for (int s = 0; s < samples.length; s++) {
+          float cell = columns.get(f).number(starts[samples[s]] + i);
+          values[s] = roundsCells(number) ? cell : encodings.get(f).getFirst().of(cell);
+        }
+        if (roundsCells(number)) {
+          cells.put(position + i, rounding(number, values, persons));
+        } else {
+          levels.put(position + i, new Microaggregation(values, persons));
+        }
+      }
+      position += wanted.get(f).inputs() * length;
+    }
+    return new Rounded(
+        new TableInputs(table, wanted, columns, words, encodings, cells, starts, length), levels);
+  }
+
+  /**
+   * A rare code such as 999 must not be rounded to a real value. Near the values that five people
+   * reach, a gap counts only after rounding, or it could pick single people.
+   */
+  private static DoubleUnaryOperator rounding(
+      Feature.Number number, float[] cells, long[] persons) {
+    Bounds common = Bounds.of(i -> cells[i], persons).orElse(Bounds.NONE).widened();
+    DoubleUnaryOperator decoded =
+        cell -> cell < common.low() || cell > common.high() ? number.value((float) cell) : cell;
+    return decoded.andThen(
+        Microaggregation.ofCells(
+            floats(cells.length, i -> decoded.applyAsDouble(cells[i])), persons));
+  }
+
+  /** After sorting, a position would not tell which rows a prediction is for. */
+  @Override
+  public String name(int sample) {
+    return table.isReordered() ? table.line(starts[sample] + length - 1) : String.valueOf(sample);
+  }
+
+  @Override
+  public String channelName(int channel) {
+    return table.file()
+        + ": "
+        + wanted.stream()
+            .flatMap(feature -> Collections.nCopies(feature.inputs(), feature.name()).stream())
+            .toList()
+            .get(channel);
+  }
+
+  /** Only of rounded cells: a refusal is public, and must not show an exact value. */
+  @Override
+  public Map<Integer, Double> mediansBehindRamps(int[] samples) {
+    Map<Integer, Double> medians = new HashMap<>();
+    int channel = 0;
+    for (int f = 0; f < wanted.size(); f++) {
+      DoubleUnaryOperator round = rounding.get(channel * length);
+      if (round != null && wanted.get(f) instanceof Feature.Number number && number.isScaled()) {
+        double[] sorted =
+            Arrays.stream(samples)
+                .map(sample -> starts[sample])
+                .mapToDouble(columns.get(f)::number)
+                .map(round)
+                .map(cell -> number.value((float) cell))
+                .filter(Double::isFinite)
+                .sorted()
+                .toArray();
+        double median = sorted.length == 0 ? number.mean() : sorted[sorted.length / 2];
+        medians.put(channel, (median - number.mean()) / number.deviation());
+      }
+      channel += wanted.get(f).inputs();
+    }
+    return medians;
+  }
+
+  @Override
+  public List<BitSet> flags(int[] samples) {
+    return table.columns().stream()
+        .filter(
+            column ->
+                column.areWhole() && column.range().getMin() == 0 && column.range().getMax() == 1)
+        .map(
+            column ->
+                IntStream.range(0, samples.length)
+                    .filter(s -> column.number(starts[samples[s]]) == 1)
+                    .collect(BitSet::new, BitSet::set, BitSet::or))
+        .toList();
+  }
+
+  /**
+   * Whether cells must be rounded, because knots or gaps could pick single people by their exact
+   * values.
+   */
+  private static boolean roundsCells(Feature.Number number) {
+    return number.ramps().isPresent() || !number.gaps().isEmpty();
+  }
+
+  private int[] inputsOf(int[] samples, int feature, int row) {
+    return Arrays.stream(samples).map(sample -> input(sample, feature, row)).toArray();
+  }
+
+  /** Which input of a category is 1, for a row of a sample's window. */
+  private int input(int sample, int feature, int row) {
+    return inputs.get(feature).get(row)[columns.get(feature).word(starts[sample] + row)];
+  }
+
+  /**
+   * The input that replaces each input. Rare ones become "other". If that is still rare, it joins
+   * the most frequent one. Zeros would not do: the bias minus all words would show these people.
+   */
+  private static int[] moves(int[] found, long[] persons, int inputs) {
+    int other = inputs - 1;
+    int[] before = people(found, persons, inputs);
+    int[] moves =
+        IntStream.range(0, inputs)
+            .map(i -> before[i] < RareValueSuppression.MIN_PEOPLE ? other : i)
+            .toArray();
+    int[] after =
+        people(Arrays.stream(found).map(input -> moves[input]).toArray(), persons, inputs);
+    if (after[other] >= RareValueSuppression.MIN_PEOPLE) {
+      return moves;
+    }
+    int largest = IntStream.range(0, inputs).reduce(other, (a, b) -> after[b] > after[a] ? b : a);
+    return Arrays.stream(moves).map(input -> input == other ? largest : input).toArray();
+  }
+
+  /** How many people have each input. */
+  private static int[] people(int[] found, long[] persons, int inputs) {
+    int[] counts = new int[inputs];
+    IntStream.range(0, found.length)
+        .mapToObj(i -> Map.entry(found[i], persons[i]))
+        .distinct()
+        .forEach(one -> counts[one.getKey()]++);
+    return counts;
+  }
+
+  @Override
+  public void copy(int sample, float[] target, int offset) {
+    int to = offset;
+    for (int f = 0; f < wanted.size(); f++) {
+      Column column = columns.get(f);
+      List<Feature.Input> encoding = encodings.get(f);
+      int count = (encoding == null ? wanted.get(f).inputs() : encoding.size()) * length;
+      Arrays.fill(target, to, to + count, 0);
+      for (int i = 0; i < length; i++) {
+        if (encoding != null) {
+          DoubleUnaryOperator round =
+              rounding.getOrDefault(to - offset + i, DoubleUnaryOperator.identity());
+          // Rounded first, so that the run's gaps cannot split a group of five.
+          float cell =
+              ((Feature.Number) wanted.get(f))
+                  .value((float) round.applyAsDouble(column.number(starts[sample] + i)));
+          for (int k = 0; k < encoding.size(); k++) {
+            target[to + k * length + i] = encoding.get(k).of(cell);
+          }
+        } else {
+          target[to + input(sample, f, i) * length + i] = 1;
+        }
+      }
+      to += count;
+    }
+  }
+}

@@ -1,0 +1,71 @@
+package io.coppice.data.table.prediction;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
+import io.coppice.data.Notation;
+import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
+import java.util.List;
+import java.util.Optional;
+
+/** Compares the means of new rows with those of a model's training data. */
+public final class Drift {
+
+  /** Fewer samples say nothing about a distribution. */
+  public static final int MIN_SAMPLES = 30;
+
+  /** The standardised mean difference that counts as drift: Cohen's medium effect. */
+  private static final double MEDIUM = 0.5;
+
+  private record Mean(Feature.Number trained, DoubleSummaryStatistics found) {}
+
+  private final List<Mean> means = new ArrayList<>();
+  private final int window;
+
+  /**
+   * @param window rows of one sample; they are not independent
+   */
+  public Drift(DataSpec model, int window) {
+    this.window = window;
+    for (Feature feature : model.columns()) {
+      if (feature instanceof Feature.Number trained && trained.isScaled()) {
+        means.add(new Mean(trained, new DoubleSummaryStatistics()));
+      }
+    }
+  }
+
+  public void add(Row row) {
+    for (Mean mean : means) {
+      float value = row.cell(mean.trained).number();
+      if (!Float.isNaN(value) && !RowEncoder.isFar(mean.trained, value)) {
+        mean.found.accept(value);
+      }
+    }
+  }
+
+  /** Names the columns that have drifted; empty if none has. */
+  public Optional<Diagnostic> warning() {
+    List<String> drifted = new ArrayList<>();
+    for (Mean mean : means) {
+      Feature.Number trained = mean.trained;
+      double samples = (double) mean.found.getCount() / window;
+      double shift = Math.abs(mean.found.getAverage() - trained.mean()) / trained.deviation();
+      if (samples >= MIN_SAMPLES && shift > MEDIUM + 2 / Math.sqrt(samples)) {
+        drifted.add(
+            "%s from %s to %s"
+                .formatted(
+                    trained.name(),
+                    Notation.plain(trained.mean(), 3),
+                    Notation.plain(mean.found.getAverage(), 3)));
+      }
+    }
+    return Optional.of(drifted)
+        .filter(columns -> !columns.isEmpty())
+        .map(DataSpec::listed)
+        .map(
+            listed ->
+                Diagnostic.warning(
+                    "drift", "These means have drifted from the training data: %s.", listed));
+  }
+}

@@ -1,0 +1,151 @@
+package io.coppice.data.table.prediction;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Feature;
+import io.coppice.data.Notation;
+import io.coppice.data.table.ColumnRole;
+import io.coppice.data.table.Dates;
+import io.coppice.data.table.TableOptions;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * The latest rows of each time series in a stream. A series is one person or machine: the value of
+ * the column {@code together} of data.yaml, or of a column with such a title, or the record's key.
+ */
+public final class RowWindows {
+
+  /** Beyond this, the series that has been silent longest starts again. */
+  private static final int MAX_SERIES = 10_000;
+
+  private record Entry(Row row, long position, double time) {}
+
+  private final int length;
+  private final RowReader reader;
+  private final TableOptions options;
+  private final Map<String, Deque<Entry>> series = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** The titles of the last record, and those among them that tell series and time. */
+  private Set<String> titles = Set.of();
+
+  private List<String> names = List.of();
+  private List<String> ids = List.of();
+  private Optional<String> clock = Optional.empty();
+  private boolean hasHadNames;
+
+  public RowWindows(RowReader reader, int length) {
+    this.length = length;
+    this.reader = reader;
+    this.options = reader.options();
+  }
+
+  /**
+   * Adds a row. If its time is before that of the row before, its series starts again.
+   *
+   * @param fields of the record that the row was read from
+   * @param key tells the series if no field does; "" if the stream has only one. Empty if other
+   *     partitions may have rows of the same series
+   * @param position in the stream
+   * @return the latest rows of its series, oldest first; fewer than a window at its start
+   * @throws DataFormatException if the record does not tell its series, but should
+   */
+  public List<Row> add(Row row, Map<String, ?> fields, Optional<String> key, long position) {
+    if (length == 1) {
+      return List.of(row);
+    }
+    List<String> own = namesIn(fields, key);
+    if (own.isEmpty() && (hasHadNames || options.together().isPresent())) {
+      throw new DataFormatException(
+          "has no field %s", options.together().orElse("that names its person or machine"));
+    }
+    hasHadNames |= !names.isEmpty();
+    if (key.isEmpty()) {
+      row.warnings()
+          .add(
+              Diagnostic.warning(
+                  "no-record-key", "has no key, so other partitions may have rows of its window"));
+    }
+    String name =
+        own.isEmpty() ? key.orElse("") : own.stream().sorted().map(fields::get).toList().toString();
+    Deque<Entry> rows = series.computeIfAbsent(name, _ -> new ArrayDeque<>());
+    double time = clock.map(fields::get).map(RowWindows::time).orElse(Double.NaN);
+    if (!rows.isEmpty() && time < rows.getLast().time) {
+      rows.clear();
+    } else if (!rows.isEmpty() && time == rows.getLast().time && own.isEmpty()) {
+      row.warnings()
+          .add(
+              Diagnostic.warning(
+                  "repeated-times",
+                  clock.orElseThrow() + " repeats, so the window may mix several series"));
+    }
+    rows.add(new Entry(row, position, time));
+    if (rows.size() > length) {
+      rows.remove();
+    }
+    if (series.size() > MAX_SERIES) {
+      series.remove(series.keySet().iterator().next());
+    }
+    return rows.stream().map(Entry::row).toList();
+  }
+
+  /** The fields of a record that tell its series; none if its key does. */
+  public List<String> namesIn(Map<String, ?> fields, Optional<String> key) {
+    if (length > 1 && !fields.keySet().equals(titles)) {
+      titles = Set.copyOf(fields.keySet());
+      names = likeliest(matching(fields, this::namesSeries), fields);
+      ids = options.together().isPresent() ? List.of() : matching(fields, ColumnRole::isId);
+      clock =
+          matching(fields, title -> ColumnRole.isClock(title, String.valueOf(fields.get(title))))
+              .stream()
+              .findFirst();
+    }
+    return names.isEmpty() && !hasHadNames && key.orElse("").isEmpty() ? ids : names;
+  }
+
+  /**
+   * As in a file: a patient's series continues with another doctor, and a reading names nothing.
+   */
+  private List<String> likeliest(List<String> found, Map<String, ?> fields) {
+    Predicate<String> isName =
+        title -> !(reader.column(title, fields).orElse(null) instanceof Feature.Number);
+    return Stream.of(isName.and(ColumnRole::isPerson), isName)
+        .map(kind -> found.stream().filter(kind).toList())
+        .filter(some -> !some.isEmpty())
+        .findFirst()
+        .orElse(found);
+  }
+
+  private List<String> matching(Map<String, ?> fields, Predicate<String> kind) {
+    return fields.keySet().stream()
+        .filter(title -> kind.test(title) && !options.keep().contains(title))
+        .toList();
+  }
+
+  private boolean namesSeries(String title) {
+    String inner = options.mapping().name(title).replaceFirst(".*\\.", "");
+    return options
+        .together()
+        .map(name -> name.equalsIgnoreCase(title) || name.equalsIgnoreCase(inner))
+        .orElseGet(() -> ColumnRole.namesSeries(inner));
+  }
+
+  private static double time(Object cell) {
+    String text = cell.toString();
+    double number = Notation.POINT.exact(text);
+    return Double.isNaN(number) ? Dates.seconds(text, true) : number;
+  }
+
+  /** The position from which a new reader must read to get the same windows. */
+  public OptionalLong oldest() {
+    return series.values().stream().mapToLong(rows -> rows.getFirst().position).min();
+  }
+}

@@ -1,0 +1,94 @@
+package io.coppice.data.table.reading;
+
+import io.coppice.data.table.FileFormat;
+import io.coppice.data.table.FileFormat.Quirk;
+import io.coppice.data.table.Table;
+import io.coppice.data.table.reading.Lines.Line;
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Reads a later export by the format of the first one, without guessing again. */
+record AgreedLayout(FileFormat format) {
+
+  /** The records of a text file. */
+  Lines lines(Path file) {
+    return new TextFile(file, Charset.forName(format.encoding()), false)
+        .lines(format.separator().charAt(0), true);
+  }
+
+  /**
+   * The layout of an export; empty if its header has none of the titles. Broken rows are reported
+   * to the table.
+   */
+  Optional<TableLayout> layout(Lines source, Table table) throws IOException {
+    try (Stream<Line> all = source.read()) {
+      Iterator<Line> lines =
+          all.skip(format.hasHeader() ? format.headerAt() : format.dataAt()).iterator();
+      Line head =
+          format.hasHeader() && lines.hasNext() ? lines.next() : new Line(0, format.titles());
+      List<String> header =
+          TableLayout.unique(TableLayout.titles(head, head.width()), table.notes());
+      if (Collections.disjoint(header, format.titles())) {
+        return Optional.empty();
+      }
+      int skipped = format.hasHeader() ? format.headerAt() + 1 : format.dataAt();
+      Set<Long> noRows = new HashSet<>();
+      long at = skipped;
+      for (; lines.hasNext(); at++) {
+        Line line = lines.next();
+        boolean isNoData = at < format.dataAt() || line.cells().equals(head.cells());
+        Optional<String> fault =
+            isNoData || line.width() == 0 ? Optional.empty() : fault(line, header.size());
+        String place = source.file().getFileName() + ":" + line.number();
+        if (fault.isPresent()) {
+          table.brokenRows().add(place + " has " + fault.get());
+        } else if (newQuirks(line, 0).anyMatch(Quirk.LINE_BREAK::equals)) {
+          table
+              .notes()
+              .warnItem(
+                  "multi-line-cells",
+                  "Quotation marks join several lines into one row, so check that they are meant: %s.",
+                  place);
+        }
+        if (isNoData || fault.isPresent()) {
+          noRows.add(line.number());
+        }
+      }
+      List<String> own =
+          header.stream()
+              .map(
+                  title ->
+                      format.titles().contains(title)
+                          ? format.units().get(format.titles().indexOf(title))
+                          : "")
+              .toList();
+      return Optional.of(
+          new TableLayout(source, format, header, own, skipped, at, noRows, Optional.empty()));
+    }
+  }
+
+  private Optional<String> fault(Line line, int width) {
+    if (line.cells().equals(TextFile.UNCLOSED)) {
+      return Optional.of("a quotation mark that is not closed");
+    }
+    return line.width() > width
+        ? Optional.of("too many cells")
+        : newQuirks(line, width)
+            .filter(quirk -> quirk != Quirk.LINE_BREAK)
+            .map(Quirk::text)
+            .findFirst();
+  }
+
+  private Stream<Quirk> newQuirks(Line line, int width) {
+    return Quirk.of(line.cells(), width).stream()
+        .filter(quirk -> format.hasText() && !format.quirks().contains(quirk));
+  }
+}

@@ -1,0 +1,206 @@
+package io.coppice.data.table.reading;
+
+import com.fasterxml.jackson.core.json.JsonReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.NullNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
+import io.coppice.data.Notation;
+import io.coppice.data.table.Table;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.LineNumberReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+
+/**
+ * A table as JSON: a list of objects, or one object after the other.
+ *
+ * @param keys of all objects, in the order of their first occurrence
+ * @param skipsBroken whether a broken one of JSON lines leaves the others usable
+ */
+public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implements Lines {
+
+  /** Python writes NaN and Infinity, though JSON has neither. */
+  public static final ObjectMapper MAPPER =
+      JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
+
+  /** The full name of an Avro record or enum, such as {@code clinic.stays.Value}. */
+  private static final Pattern AVRO_NAME = Pattern.compile("[\\w.]+\\.[A-Z]\\w*");
+
+  /** Equals the limit for the columns of a CSV file. */
+  private static final int MAX_KEYS = 16_384;
+
+  /**
+   * @param isAlone false for one of several files, which may well hold a single record
+   */
+  static JsonRows open(Path file, boolean isAlone, Runnable onTombstone, Table table)
+      throws IOException {
+    Set<String> keys = new LinkedHashSet<>();
+    boolean skipsBroken = table.options().agreed().isPresent();
+    int count = 0;
+    boolean hasGroups = false;
+    try (Stream<ObjectNode> rows =
+        rows(values(file, skipsBroken, table.brokenRows()::add), file, onTombstone)) {
+      for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
+        count++;
+        hasGroups |= row.valueStream().map(JsonRows::plain).anyMatch(JsonNode::isContainerNode);
+        keys.addAll(flat("", row).keySet());
+        if (keys.size() > MAX_KEYS) {
+          throw new DataFormatException("%s has more than %,d keys.", file, MAX_KEYS);
+        }
+      }
+    }
+    if (count == 1 && hasGroups && isAlone) {
+      throw new DataFormatException(
+          "%s holds a single object; it must hold a list with an object for each row.", file);
+    }
+    return new JsonRows(file, List.copyOf(keys), skipsBroken);
+  }
+
+  /** The values of a row. Those of an object in it are called {@code user.age}. */
+  public static Map<String, JsonNode> flat(String start, ObjectNode row) {
+    Map<String, JsonNode> values = new LinkedHashMap<>();
+    for (Map.Entry<String, JsonNode> field : row.properties()) {
+      String key = start + field.getKey();
+      JsonNode value = plain(field.getValue());
+      values.putAll(
+          value instanceof ObjectNode inner ? flat(key + ".", inner) : Map.of(key, value));
+    }
+    return values;
+  }
+
+  /** Avro's JSON wraps an optional value in its type, as in {@code {"double": 80.5}}. */
+  private static JsonNode plain(JsonNode value) {
+    if (value.isDouble() && !Double.isFinite(value.doubleValue())) {
+      return Double.isNaN(value.doubleValue()) ? NullNode.instance : new TextNode(value.asText());
+    }
+    if (!value.isObject() || value.size() != 1) {
+      return value;
+    }
+    String type = value.fieldNames().next();
+    JsonNode inner = value.get(type);
+    boolean isUnion =
+        switch (type) {
+          case "int", "long" -> inner.isIntegralNumber();
+          case "float", "double" -> inner.isNumber() || inner.isTextual(); // Avro quotes NaN
+          case "string" -> inner.isTextual();
+          case "boolean" -> inner.isBoolean();
+          default -> (inner.isObject() || inner.isTextual()) && AVRO_NAME.matcher(type).matches();
+        };
+    return isUnion ? plain(inner) : value;
+  }
+
+  private static Stream<JsonNode> values(Path file, boolean skipsBroken, Consumer<String> onBroken)
+      throws IOException {
+    if (skipsBroken && hasLines(file)) {
+      LineNumberReader text = text(file);
+      return text.lines()
+          .filter(line -> !line.isBlank())
+          .<JsonNode>mapMulti(
+              (line, next) ->
+                  parse(line)
+                      .ifPresentOrElse(
+                          next,
+                          () ->
+                              onBroken.accept(
+                                  file.getFileName()
+                                      + ":"
+                                      + text.getLineNumber()
+                                      + " is not a JSON object in UTF-8")))
+          .onClose(() -> Lines.close(text));
+    }
+    MappingIterator<JsonNode> values =
+        MAPPER.readerFor(JsonNode.class).readValues(DataFiles.open(file));
+    return StreamSupport.stream(
+            Spliterators.spliteratorUnknownSize(values, Spliterator.ORDERED), false)
+        .onClose(() -> Lines.close(values));
+  }
+
+  /** Some files with such a name spread each object over several lines. */
+  private static boolean hasLines(Path file) throws IOException {
+    try (LineNumberReader text = text(file)) {
+      return file.toString().matches("(?i).*\\.(jsonl|ndjson)(\\.gz)?")
+          && text.lines().anyMatch(line -> line.startsWith("{") && parse(line).isPresent());
+    }
+  }
+
+  /** One character per byte, so that the parser sees the original bytes. */
+  private static LineNumberReader text(Path file) throws IOException {
+    return new LineNumberReader(
+        new InputStreamReader(DataFiles.open(file), StandardCharsets.ISO_8859_1));
+  }
+
+  private static Optional<JsonNode> parse(String line) {
+    try {
+      return Optional.of(
+              MAPPER
+                  .reader(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+                  .readTree(line.getBytes(StandardCharsets.ISO_8859_1)))
+          .filter(row -> row.isObject() || row.isNull());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static Stream<ObjectNode> rows(Stream<JsonNode> values, Path file, Runnable onTombstone) {
+    return values
+        .map(ConnectEnvelope::unwrap)
+        .filter(
+            row -> {
+              if (row.isNull()) {
+                onTombstone.run();
+              }
+              return !row.isNull();
+            })
+        .map(
+            row -> {
+              if (row instanceof ObjectNode object) {
+                return object;
+              }
+              throw new DataFormatException(
+                  file + " is not a table: it must hold a list of objects with the same keys.");
+            });
+  }
+
+  @Override
+  public Optional<Notation> notation() {
+    return Optional.of(Notation.POINT);
+  }
+
+  /** The keys come first. Lines are numbered by object. */
+  @Override
+  public Stream<Line> read() throws IOException {
+    int[] number = {0};
+    Stream<ObjectNode> rows = rows(values(file, skipsBroken, _ -> {}), file, () -> {});
+    return Stream.concat(
+            Stream.of(new Line(0, keys)), rows.map(row -> new Line(++number[0], cells(row))))
+        .onClose(rows::close);
+  }
+
+  private List<String> cells(ObjectNode row) {
+    Map<String, JsonNode> values = flat("", row);
+    return keys.stream()
+        .map(key -> values.getOrDefault(key, NullNode.instance))
+        .map(value -> value.isNull() ? "" : value.isArray() ? value.toString() : value.asText())
+        .toList();
+  }
+}

@@ -1,0 +1,70 @@
+package io.coppice.data.table.reading;
+
+import io.coppice.data.Notation;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** The lines of a table as texts. They can be read more than once. */
+public interface Lines {
+
+  /**
+   * A line.
+   *
+   * @param number in its file, from 1
+   */
+  record Line(long number, List<String> cells) {
+
+    /**
+     * A cell in one line, without blanks around it; empty if the line is shorter. With its own line
+     * breaks, it could look like a message of Coppice.
+     */
+    String cell(int position) {
+      String cell = position < cells.size() ? cells.get(position).strip() : "";
+      return cell.indexOf('\n') < 0 ? cell : cell.replaceAll("\\s*\\R\\s*", " ");
+    }
+
+    /** Number of cells without empty ones at the end. */
+    public int width() {
+      int width = cells.size();
+      while (width > 0 && cells.get(width - 1).isBlank()) {
+        width--;
+      }
+      return width;
+    }
+  }
+
+  /** The file, for messages. */
+  Path file();
+
+  /** How numbers are written, if the format of the file says so. */
+  default Optional<Notation> notation() {
+    return Optional.empty();
+  }
+
+  /** What separates the cells; empty unless the file is text. */
+  default String separator() {
+    return "";
+  }
+
+  /** The name of the character set; empty unless the file is text. */
+  default String encoding() {
+    return "";
+  }
+
+  /** Reads all lines from the start. The caller closes the stream. */
+  Stream<Line> read() throws IOException;
+
+  /** Closes what a stream has read from. */
+  static void close(Closeable source) {
+    try {
+      source.close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

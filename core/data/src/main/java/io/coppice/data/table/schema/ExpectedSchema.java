@@ -1,0 +1,248 @@
+package io.coppice.data.table.schema;
+
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.Labels;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.Vocabulary;
+import io.coppice.data.table.AgreedSchema;
+import io.coppice.data.table.Column;
+import io.coppice.data.table.ColumnRole;
+import io.coppice.data.table.ExpectedKind;
+import io.coppice.data.table.LabelColumn;
+import io.coppice.data.table.Table;
+import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.checks.MappingAdvice;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.IntStream;
+
+/**
+ * How an owner expects its data to be read: the label, its main classes, and the kind of each
+ * column.
+ */
+/*
+ *  An operator can find out whether a definition matches. So a schema has no count, no scaling
+ *  and no rare word, and the operator cannot move any of its thresholds.
+ */
+public final class ExpectedSchema {
+
+  private final Dataset data;
+
+  /** One for each person, so that a person with many rows changes no kind. */
+  private final int[] firstRows;
+
+  private final Optional<Table> table;
+
+  /** Empty if no title tells it. */
+  private final Optional<Column> label;
+
+  private final Map<Column, ExpectedKind> kinds = new LinkedHashMap<>();
+
+  /** The values that no list of classes may lack, by column. */
+  private final Map<Column, List<String>> words = new HashMap<>();
+
+  /** The classes of images and arrays that no definition may lack. Empty for a table. */
+  private final List<String> classes;
+
+  /**
+   * @param data as they were read
+   */
+  public ExpectedSchema(Dataset data) {
+    this.data = data;
+    this.firstRows = TableSamples.of(data).map(rows -> rows.firstRows(data)).orElse(new int[0]);
+    this.table = TableSamples.of(data).map(TableSamples::table);
+    this.label = table.flatMap(own -> LabelColumn.byTitle(own, Optional.empty()));
+    long[] sources = data.sources();
+    this.classes = table.isPresent() ? List.of() : frequent(data::className, sources);
+    for (Column column : table.map(Table::columns).orElse(List.of())) {
+      TableSamples rows = TableSamples.of(data).orElseThrow();
+      boolean isUnread =
+          column.role() != ColumnRole.VALUES
+              && !isLabel(column)
+              && (column.declared().isPresent() || column.isMostlyFilled(firstRows));
+      ExpectedKind kind =
+          !rows.table().isInFile(column)
+              ? ExpectedKind.MISSING
+              : isUnread ? ExpectedKind.UNREAD : ExpectedKind.of(column, firstRows);
+      kinds.put(column, kind);
+      IntUnaryOperator row = i -> rows.lastRow(data.position(i));
+      if (isLabel(column)) {
+        words.put(
+            column,
+            frequent(
+                i -> LabelColumn.name(rows.table(), column, row.applyAsInt(i), false), sources));
+      } else if (column.hasWords()
+          && (kind == ExpectedKind.WORDS || (kind == ExpectedKind.CODES && label.isEmpty()))) {
+        words.put(column, frequent(i -> column.text(row.applyAsInt(i)), sources));
+      }
+    }
+  }
+
+  private boolean isLabel(Column column) {
+    return label.equals(Optional.of(column));
+  }
+
+  /** The names that at least five people have, and more of them than a run may leave out. */
+  private static List<String> frequent(IntFunction<String> names, long[] persons) {
+    Map<String, Integer> counts =
+        RareValueSuppression.countPeople(persons.length, names, i -> persons[i]);
+    double least =
+        Math.max(
+            RareValueSuppression.MIN_PEOPLE,
+            DataSpec.DEFAULT_LEFT_OUT
+                * IntStream.range(0, persons.length).filter(i -> persons[i] == i).count());
+    return counts.keySet().stream()
+        .filter(name -> !name.isEmpty() && counts.get(name) >= least)
+        .sorted(Labels.BY_NUMBER_OR_NAME)
+        .toList();
+  }
+
+  /** For the owner: the label, and the columns of each kind. */
+  public Map<String, List<String>> shown() {
+    Map<String, List<String>> lines = new LinkedHashMap<>();
+    String unnamed =
+        table.isPresent()
+            ? "one of the columns below; 'label: COLUMN' in data.yaml says which"
+            : shown("that of each sample", classes);
+    lines.put("label", List.of(label.map(this::shown).orElse(unnamed)));
+    for (ExpectedKind kind : ExpectedKind.values()) {
+      lines.put(
+          kind.text(),
+          kinds.keySet().stream()
+              .filter(column -> kinds.get(column) == kind && !isLabel(column))
+              .map(this::shown)
+              .toList());
+    }
+    lines.put(
+        "a person",
+        List.of(
+            data.personColumn()
+                .map(
+                    name ->
+                        "all samples with the same "
+                            + name
+                            + (hasIdentifier()
+                                ? "; each has a privacy budget of its own"
+                                : "; if that never changes, write 'identifier: " + name + "'"))
+                .orElse("each sample; if a column identifies people, write 'together: COLUMN'")));
+    if (data.grouping().describesNoPeople()) {
+      lines.put("a person", List.of("none, as data.yaml declares"));
+    }
+    lines.values().removeIf(List::isEmpty);
+    return lines;
+  }
+
+  /** Whether the owner has declared a column of lasting identifiers. */
+  public boolean hasIdentifier() {
+    return data.grouping().identifier().isPresent();
+  }
+
+  private String shown(Column column) {
+    return shown(column.name(), words.getOrDefault(column, List.of()));
+  }
+
+  private static String shown(String name, List<String> words) {
+    return words.isEmpty() ? name : name + " (" + String.join(", ", words) + ")";
+  }
+
+  /**
+   * How a definition reads the data in another way; nothing if it matches. It may read fewer
+   * columns, and know more classes.
+   *
+   * @param isStrict whether classes and the number of columns count. Not under differential
+   *     privacy, because one record can make a class frequent
+   */
+  public List<SchemaDifference> differences(DataSpec spec, boolean isStrict) {
+
+    List<SchemaDifference> found = new ArrayList<>();
+    Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
+    if (named.isPresent() && label.isPresent() && !named.equals(label)) {
+      found.add(new SchemaDifference.OtherLabel(named.get().name(), label.get().name()));
+      if (kinds.get(named.get()) == ExpectedKind.UNREAD) {
+        found.add(new SchemaDifference.UnreadColumn(named.get().name(), named.get().role()));
+      }
+    } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
+      compare(named.get(), spec.target().isPresent(), found);
+    }
+    named.ifPresent(column -> noteIfNew(column, found));
+    if (isStrict && spec.target().isEmpty()) {
+      List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
+      lacking.removeIf(new Vocabulary(spec.classes())::contains);
+      if (!lacking.isEmpty()) {
+        found.add(new SchemaDifference.MissingClasses(lacking));
+      }
+    }
+    // Without noise, skipping an exact number could show the one person who has it.
+    if (isStrict
+        && named.isPresent()
+        && (spec.target().isPresent() || !table.orElseThrow().options().ranges().isEmpty())
+        && !spec.labelGaps().stream().allMatch(named.get().missingValues()::contain)) {
+      found.add(new SchemaDifference.LabelGaps(spec.labelGaps()));
+    }
+
+    for (Feature feature : spec.columns()) {
+      find(feature.name()).ifPresent(column -> noteIfNew(column, found));
+      find(feature.name())
+          .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
+    }
+    long readable =
+        kinds.keySet().stream()
+            .filter(column -> !named.equals(Optional.of(column)))
+            .map(kinds::get)
+            .filter(kind -> kind == ExpectedKind.NUMBERS || kind == ExpectedKind.WORDS)
+            .count();
+    if (isStrict && 2 * spec.columns().size() < readable) {
+      found.add(new SchemaDifference.FewColumns(spec.columns().size()));
+    }
+    return found;
+  }
+
+  private Optional<Column> find(String name) {
+    return table.flatMap(own -> own.find(name));
+  }
+
+  /** The column's own guess would not do, because a change of the options voids it. */
+  private void noteIfNew(Column column, List<SchemaDifference> found) {
+    Optional<AgreedSchema> agreed = table.orElseThrow().options().agreed();
+    if (kinds.get(column) != ExpectedKind.MISSING
+        && agreed.filter(own -> own.added().contains(column.title())).isPresent()) {
+      found.add(new SchemaDifference.NewColumn(column.name()));
+    }
+  }
+
+  private void compare(Column column, boolean asNumber, List<SchemaDifference> found) {
+    ExpectedKind kind = kinds.get(column);
+    if (kind == ExpectedKind.UNREAD) {
+      found.add(new SchemaDifference.UnreadColumn(column.name(), column.role()));
+    } else if (kind == ExpectedKind.NUMBERS && !asNumber) {
+      found.add(new SchemaDifference.NumbersAsCategories(column.name()));
+    } else if (kind == ExpectedKind.WORDS && asNumber) {
+      found.add(new SchemaDifference.CategoriesAsNumbers(column.name()));
+    }
+  }
+
+  /**
+   * Checks the titles of a definition's columns.
+   *
+   * @throws DataFormatException if one is missing
+   */
+  public void checkTitles(DataSpec spec) {
+
+    data.checkColumns(spec);
+    TableSamples.of(data)
+        .ifPresent(
+            rows ->
+                spec.columns()
+                    .forEach(column -> MappingAdvice.require(rows, column, spec.columns())));
+    TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
+  }
+}

@@ -1,0 +1,410 @@
+package io.coppice.data.table.schema;
+
+import static io.coppice.common.Figures.count;
+import static io.coppice.common.Numbers.floats;
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Bounds;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
+import io.coppice.data.Labels;
+import io.coppice.data.Microaggregation;
+import io.coppice.data.MissingValues;
+import io.coppice.data.Moments;
+import io.coppice.data.Notation;
+import io.coppice.data.Notes;
+import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.RareValueSuppression;
+import io.coppice.data.SampleGroups;
+import io.coppice.data.Vocabulary;
+import io.coppice.data.table.Column;
+import io.coppice.data.table.ColumnRole;
+import io.coppice.data.table.ColumnSchema;
+import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.checks.LabelLeaks;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
+import java.util.function.Consumer;
+import java.util.function.DoubleUnaryOperator;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Suggests what a run should do with each column of a table, and tells people what they should
+ * know: what is left out, what is missing, and what looks wrong.
+ */
+public final class TableReview {
+
+  /** Rarer words may name a person. */
+  private static final int MIN_ROWS = RareValueSuppression.MIN_PEOPLE;
+
+  /** The most codes that are kept of one column, because each becomes an input. */
+  private static final int MAX_CODES = 300;
+
+  /** More values that look like numbers with a decimal comma are hardly categories. */
+  private static final int MAX_NUMERALS = 20;
+
+  /** A class is rare below this part of its share among equal classes. */
+  private static final double RARE = 0.2;
+
+  /** From so many rows, even a rare class can be learnt. */
+  private static final int FEW_OF_CLASS = 100;
+
+  private static final String KEEP = "If one is a feature, add 'keep: [COLUMN]' to data.yaml.";
+
+  private final TableSamples samples;
+  private final List<String> names;
+  private final Dataset labelled;
+  private final Labels labels;
+  private final SampleGroups people;
+  private final Notes notes;
+
+  /** The samples that count for means and shares. */
+  private final int[] chosen;
+
+  /** Their rows, each once, and whom each belongs to. */
+  private final int[] rows;
+
+  private final long[] persons;
+
+  private final List<Feature> features = new ArrayList<>();
+  private final List<String> ignored = new ArrayList<>();
+  private final List<String> reasons = new ArrayList<>();
+
+  public TableReview(TableSamples samples, Dataset labelled, SampleGroups people, Notes notes) {
+    this.people = people;
+    this.notes = notes;
+    this.samples = samples;
+    this.names = samples.features();
+    this.labelled = labelled;
+    this.labels = labelled.labels();
+    this.chosen = labelled.positions();
+    this.rows = samples.rows(chosen);
+    long[] sources = labelled.sources();
+    long[] byRow = new long[samples.table().rows()];
+    for (int i = 0; i < chosen.length; i++) {
+      Arrays.fill(byRow, samples.starts()[chosen[i]], samples.lastRow(chosen[i]) + 1, sources[i]);
+    }
+    this.persons = Arrays.stream(rows).mapToLong(row -> byRow[row]).toArray();
+  }
+
+  /** The label and the columns, still without classes. */
+  public DataSpec propose() {
+    samples.classes().remark().ifPresent(notes::add);
+    samples.classes().noteGuess(samples.table().options(), labels, notes);
+
+    review(
+        column ->
+            stated(column)
+                .filter(
+                    _ ->
+                        !column.isNumber()
+                            || column.different() < 2
+                            || unusable(column).isPresent())
+                .ifPresentOrElse(
+                    own -> features.add(own.feature(column.title(), samples.table().options())),
+                    () -> use(column)));
+    int[] ids = labels.ids();
+    long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
+    notes.warnIf(
+        none > 0,
+        "unlabelled-rows",
+        "Skipped %,d of %,d rows, because they have no label.",
+        none,
+        ids.length);
+    LabelLeaks.in(labelled, features.stream().map(Feature::name).toList()).forEach(notes::add);
+    if (labels.target().isEmpty()) {
+      reviewClasses(labels.names());
+    }
+    Optional<String> label = samples.classes().column().map(Column::name);
+    return DataSpec.ofColumns(label, features, ignored)
+        .withLabelGaps(
+            samples.classes().column().map(own -> own.missingValues().listed()).orElse(List.of()));
+  }
+
+  /**
+   * The features and the label that {@link #propose} would use of a labelled table. This is far
+   * quicker.
+   */
+  public static List<String> usedColumns(TableSamples samples, Dataset labelled) {
+    TableReview review = new TableReview(samples, labelled, labelled.grouping(), new Notes());
+    review.review(_ -> {});
+    return Stream.concat(
+            review.names.stream().filter(name -> !review.ignored.contains(name)),
+            samples.label().stream())
+        .toList();
+  }
+
+  private void review(Consumer<Column> ifUsed) {
+    for (String name : names) {
+      Column column = samples.table().find(name).orElseThrow();
+      Optional<String> unusable = stated(column).isPresent() ? Optional.empty() : unusable(column);
+      unusable.ifPresentOrElse(reason -> ignore(column, reason), () -> ifUsed.accept(column));
+    }
+    if (ignored.size() == names.size()) {
+      throw new DataFormatException(
+          "%s has no column to learn from: %s. %s",
+          samples.table().file(), DataSpec.listed(reasons), KEEP);
+    }
+  }
+
+  private static Optional<ColumnSchema> stated(Column column) {
+    return column.declared().filter(own -> own.isComplete() && column.role() == ColumnRole.VALUES);
+  }
+
+  /** Why a column does not help to tell classes apart; empty if it may. */
+  private Optional<String> unusable(Column column) {
+    int different = column.different();
+    int filled = column.filled();
+    if (filled == 0
+        || (different == 1 && column.missing() < MIN_ROWS)) { // else a cross, or nothing
+      return Optional.of(filled == 0 ? "empty" : "constant");
+    }
+    if (column.role() != ColumnRole.VALUES) {
+      boolean isUnique = column.role().isName() && different == filled && column.hasWords();
+      return Optional.of(isUnique ? "unique in every row" : column.role().reason);
+    }
+
+    if (column.isNumber() && different > 1) {
+      boolean varies =
+          isTiny()
+              || Bounds.of(i -> column.number(rows[i]), persons)
+                  .filter(common -> common.low() < common.high())
+                  .isPresent();
+      return varies ? Optional.empty() : Optional.of("too few people differ from the others");
+    }
+    if (different > MAX_NUMERALS
+        && !column.holdsCodes()
+        && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
+      return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
+    }
+    long numbers = column.range().getCount();
+    List<String> words = frequent(column);
+    if (isCategory(column, words)) {
+      return words.isEmpty() ? Optional.of("no category has five people") : Optional.empty();
+    }
+    return Optional.of(
+        MIN_ROWS * numbers > filled
+            ? format("%,d of %,d values are not numbers", filled - numbers, filled)
+            : format("%,d different texts in %,d rows", different, filled));
+  }
+
+  /**
+   * Tells a category from free text.
+   *
+   * @param frequent the words that five people have
+   */
+  static boolean isCategory(Column column, List<String> frequent) {
+    boolean areFew =
+        column.different() <= Column.MAX_CATEGORIES
+            && MIN_ROWS * column.different() <= column.filled();
+    return areFew
+        || column.holdsCodes()
+        || (column.range().getCount() == 0
+            && frequent.size() <= Column.MAX_CATEGORIES
+            && 2 * column.count(new Vocabulary(frequent)::contains) > column.filled());
+  }
+
+  /** The words that may be in a definition, in their usual order and most frequent spelling. */
+  List<String> frequent(Column column) {
+    Map<String, Integer> counts = countPeople(column);
+    return counts.keySet().stream()
+        .filter(word -> counts.get(word) >= MIN_ROWS)
+        .sorted()
+        .collect(
+            Collectors.toMap(
+                Vocabulary::folded,
+                word -> word,
+                BinaryOperator.maxBy(Comparator.comparing(counts::get))))
+        .values()
+        .stream()
+        .sorted(
+            Comparator.comparing((String word) -> -counts.get(word)).thenComparing(word -> word))
+        .limit(column.holdsCodes() ? MAX_CODES : Long.MAX_VALUE)
+        .sorted(Labels.BY_NUMBER_OR_NAME)
+        .toList();
+  }
+
+  /** How many people have each word of a column. If no column names people, it counts rows. */
+  private Map<String, Integer> countPeople(Column column) {
+    if (people.column().isEmpty() || !column.hasWords()) {
+      return column.counts();
+    }
+    Map<String, Integer> counts =
+        RareValueSuppression.countPeople(
+            samples.starts().length, i -> column.text(samples.lastRow(i)), people::person);
+    counts.remove("");
+    return counts;
+  }
+
+  private void ignore(Column column, String reason) {
+    ignored.add(column.name());
+    reasons.add(column.name() + " (" + reason + ")");
+    if (column.different() <= 1
+        || column.role() == ColumnRole.TOGETHER
+        || (column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY)
+        || column
+            .declared()
+            .filter(own -> own.kind().role != ColumnRole.VALUES)
+            .isPresent()) { // nothing is lost
+      notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
+    } else if (ColumnRole.namesSites(column)) {
+      notes.addItem("These columns name sites, so they are no features: %s.", column.name());
+    } else if (column.role() == ColumnRole.VALUES) {
+      notes.warnItem(
+          "unusable-columns", "These columns cannot be used for training: %s.", reasons.getLast());
+    } else {
+      notes.warnItem(
+          "unused-columns",
+          "These columns are not used for training: %s. " + KEEP,
+          reasons.getLast());
+    }
+  }
+
+  private void use(Column column) {
+    boolean isNumber = column.isNumber() && column.different() > 1;
+    long numbers = column.range().getCount();
+    List<String> words = isNumber ? List.of() : frequent(column);
+    features.add(
+        isNumber
+            ? number(column).withGaps(column.missingValues().codes())
+            : new Feature.Category(
+                column.name(), words, column.missingValues().listed(), column.holdsCodes()));
+    if (column.holdsCodes() && column.declared().isEmpty()) {
+      notes.addItem("These columns seem to hold codes, so they are categories: %s.", column.name());
+    }
+    int rare = isNumber ? 0 : column.count(Predicate.not(new Vocabulary(words)::contains));
+    if (rare > 0) {
+      notes.addItem(
+          "Categories with fewer than five rows or people were merged into 'other': %s.",
+          format("%s (%s)", column.name(), count(rare, "row")));
+    }
+    long missing = isNumber ? column.size() - numbers : column.missing();
+    if (missing > 0) {
+      notes.addItem(
+          isNumber
+              ? "Missing values are replaced by the column's mean: %s."
+              : "Missing values are treated as the category 'other': %s.",
+          format("%s (%s)", column.name(), count(missing, "row")));
+    }
+    if (isNumber && column.count(word -> !MissingValues.isNoNumber(word)) > numbers) {
+      notes.warnItem(
+          "non-numeric-cells",
+          "Cells that are not numbers are treated as missing in these columns: %s.",
+          column.name());
+    }
+    for (float code : isNumber ? column.missingValueCodes() : Set.<Float>of()) {
+      notes.warnItem(
+          "missing-value-code",
+          format(
+              "%s looks like a code in %%s. If it means a missing value, add 'gaps: [%1$s]' to data.yaml.",
+              Notation.text(code)),
+          column.name());
+    }
+    if (isSurvivalOutcome(column)) {
+      notes.warnItem(
+          "survival-leakage",
+          "%s seems to be part of a survival outcome, so scores may be too good. If it is unknown"
+              + " when you predict, add 'ignore: [%1$s]' to data.yaml.",
+          column.name());
+    }
+  }
+
+  /** Time and event are two halves of one outcome, so neither is known beforehand. */
+  private boolean isSurvivalOutcome(Column column) {
+    Column label = samples.classes().column().orElseThrow();
+    return samples.length() == 1
+        && (ColumnRole.isSurvivalTime(column, List.of(label))
+            || (ColumnRole.isEvent(column) && ColumnRole.isSurvivalTime(label, List.of(column))));
+  }
+
+  /**
+   * Whether the samples are so few that they are only for a trial: their definition cannot be
+   * published.
+   */
+  private boolean isTiny() {
+    return chosen.length < RareValueSuppression.MIN_COUNTED;
+  }
+
+  private double[] usual(Column column) {
+    return isTiny()
+        ? column.numbers(rows)
+        : Moments.withoutOutliers(
+            Arrays.stream(rows).mapToDouble(column::number).toArray(), persons);
+  }
+
+  private Feature.Number number(Column column) {
+    double[] usual = usual(column);
+    int far = column.numbers(rows).length - usual.length;
+    if (far > 0) {
+      notes.addItem(
+          "Means and standard deviations exclude the outliers of a few people: %s.",
+          column.name() + " (" + far + ")");
+    }
+    Moments rounded = Moments.of(usual);
+    return new Feature.Number(
+        column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty(), ramps(column));
+  }
+
+  /** None for windows, which would multiply the inputs. */
+  private Optional<PiecewiseLinearEncoding> ramps(Column column) {
+    if (isTiny() || samples.length() > 1) {
+      return Optional.empty();
+    }
+    float[] cells = floats(rows.length, i -> column.number(rows[i]));
+    DoubleUnaryOperator shared = Microaggregation.ofCells(cells, persons);
+    SortedMap<Double, Long> counts = new TreeMap<>();
+    Arrays.stream(usual(column))
+        .map(shared)
+        .filter(Double::isFinite)
+        .forEach(level -> counts.merge(level, 1L, Long::sum));
+    long missing =
+        Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count();
+    return PiecewiseLinearEncoding.of(counts, missing, names.size());
+  }
+
+  private void reviewClasses(List<String> classes) {
+    Map<String, String> seen = new HashMap<>();
+    for (String name : classes) {
+      String other = seen.put(name.toLowerCase(Locale.ROOT), name);
+      notes.warnIf(
+          other != null,
+          "classes-differ-in-case",
+          "The classes '%s' and '%s' differ only in upper and lower case.",
+          other,
+          name);
+    }
+    Map<String, Long> counts = labels.counts(Arrays.stream(chosen));
+    String rarest =
+        classes.stream()
+            .min(Comparator.comparing(name -> counts.getOrDefault(name, 0L)))
+            .orElse("");
+    long count = counts.getOrDefault(rarest, 0L);
+    if (count * classes.size() < RARE * chosen.length) {
+      notes.add(
+          Diagnostic.warningOrInfo(
+              count < FEW_OF_CLASS,
+              "class-imbalance",
+              "Only %,d of %,d rows %s of class %s, so the model may miss it; look at its recall.",
+              count,
+              chosen.length,
+              count == 1 ? "is" : "are",
+              rarest));
+    }
+  }
+}

@@ -1,0 +1,94 @@
+package io.coppice.run.settings;
+
+import io.coppice.common.Failures;
+import io.coppice.common.PlainText;
+import io.coppice.common.user.UserError;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.run.Problem;
+import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.IntFunction;
+
+/**
+ * Finds the runs of a log that this version can train by. The protocol accepts more, such as those
+ * with an unknown algorithm or a false sensitivity.
+ */
+public final class TrainingPlans {
+
+  private TrainingPlans() {}
+
+  /** Why agents, keepers and audit refuse a definition, in one sentence; empty if they do not. */
+  public static Optional<String> fault(RunDefinition run) {
+    try {
+      return DefinitionValidator.fault(run.definition()).map(PlainText::line);
+    } catch (RuntimeException | StackOverflowError e) {
+      // The checks use neither disk nor network, so the definition has caused the failure.
+      return Optional.of(PlainText.line("Its check has failed with " + e + "."));
+    }
+  }
+
+  /** The plan of a definition; empty if it has a {@link #fault}. */
+  public static Optional<TrainingPlan> of(RunDefinition run) {
+    return fault(run).isPresent()
+        ? Optional.empty()
+        : Optional.of(TrainingPlan.of(run.definition(), run.since()));
+  }
+
+  /**
+   * The plan of a run that a user has asked for.
+   *
+   * @throws UserError with the {@link #refusal}
+   */
+  public static TrainingPlan require(RunDefinition run) {
+    return of(run).orElseThrow(() -> UserError.failed("%s", refusal(run).orElseThrow()));
+  }
+
+  /** A definition's {@link #fault} for people, with the run's id. */
+  public static Optional<String> refusal(RunDefinition run) {
+    return fault(run)
+        .map(
+            fault ->
+                "Agents and keepers of this version refuse run %s: %s".formatted(run.id(), fault));
+  }
+
+  /** All plans of a log, oldest first. */
+  public static List<TrainingPlan> all(EventLog log) {
+    return among(log.runs());
+  }
+
+  /** The plans of those definitions that have one, in their order. */
+  public static List<TrainingPlan> among(List<RunDefinition> runs) {
+    return runs.stream().flatMap(run -> of(run).stream()).toList();
+  }
+
+  /** The plan of a run; the newest if the id is empty. */
+  public static Optional<TrainingPlan> find(EventLog log, Optional<String> runId) {
+    return runId.isPresent()
+        ? log.find(runId).flatMap(TrainingPlans::of)
+        : all(log).reversed().stream().findFirst();
+  }
+
+  /** Like the other method, for a run whose initial weights follow from its seed. */
+  public static TrainingPlan define(EventLog log, TrainingRun run) throws InterruptedException {
+    return define(log, run, _ -> List.of());
+  }
+
+  /**
+   * Writes the lengths and limits into a definition, and then calls {@link
+   * EventLog#define(TrainingRun, IntFunction)}.
+   *
+   * @throws IllegalArgumentException if the definition is invalid, or its id is malformed or taken
+   */
+  public static TrainingPlan define(
+      EventLog log, TrainingRun run, IntFunction<List<CheckpointShard>> weights)
+      throws InterruptedException {
+    Failures.throwIf(
+        DefinitionValidator.problems(run).stream().map(Problem::sentence).findFirst(),
+        IllegalArgumentException::new);
+    return TrainingPlan.of(run, log.define(TrainingPlan.withUpdateRules(run), weights).since());
+  }
+}
