@@ -17,24 +17,8 @@ import org.junit.jupiter.api.Test;
 class NamedRunsTest {
 
   private static TrainingPlan statistics(String id) {
-    DataSpec spec =
-        new DataSpec(
-            Optional.of("label"),
-            List.of("ill", "well"),
-            null,
-            List.of(new Feature.Category("work", List.of("*"))),
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null);
-    return TrainingPlan.of(
-        RunPlanner.statistics(
-                new Overrides(), Facts.of(Purpose.EXPERIMENT), new StatisticsQuery(spec))
-            .named(id),
+    Overrides given = new Overrides().set("algorithm=histograms").set("data.classes=[ill, well]").set("data.columns=[{name: age, kind: number}]");
+return TrainingPlan.of(RunPlanner.plan(given, Facts.of(Purpose.EXPERIMENT)).named(id),
         0);
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.aggregator.simulation;
 
+import io.coppice.protocol.RunDefinition;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.AggregatorDriver;
@@ -80,7 +81,7 @@ final class SimulatedLog implements EvidenceSource {
     write(topic, runPartition(key.split("/", 2)[0]), key.getBytes(UTF_8), encode(topic, value));
   }
 
-  void write(TrainingPlan run, UpdateShard shard) {
+  void write(RunDefinition run, UpdateShard shard) {
     write(
         Topic.UPDATES,
         run.partitionOf(shard.getShard(), sizing.shardPartitions()),
@@ -137,7 +138,7 @@ final class SimulatedLog implements EvidenceSource {
   }
 
   @Override
-  public List<TrainingPlan> runs() {
+  public List<RunDefinition> runs() {
     Set<String> ids = new HashSet<>();
     return all(Topic.RUNS).stream()
         .flatMap(
@@ -154,7 +155,7 @@ final class SimulatedLog implements EvidenceSource {
   }
 
   @Override
-  public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
+  public RecordCursor read(RunDefinition run, Topic topic, int partition) {
     synchronized (records) { // the audit has a thread of its own
       return readFrom(
           run, topic, partition, records.offsetAt(topic, partition, run.searchedSince()));
@@ -162,7 +163,7 @@ final class SimulatedLog implements EvidenceSource {
   }
 
   @Override
-  public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
+  public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
     synchronized (records) {
       Iterator<LogRecord> found =
           List.copyOf(records.from(topic, partition, offset)).stream()

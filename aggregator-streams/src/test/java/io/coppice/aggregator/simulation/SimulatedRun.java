@@ -1,5 +1,11 @@
 package io.coppice.aggregator.simulation;
 
+import io.coppice.data.DataSpec;
+import io.coppice.run.LogData;
+import io.coppice.schemas.CostCoefficients;
+import java.util.OptionalDouble;
+import io.coppice.data.Feature;
+import io.coppice.schemas.Architecture;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -139,7 +145,7 @@ final class SimulatedRun {
       run.getPruning().setPolicy("prunefl");
     }
     if (random.nextInt(3) == 0) {
-      return makePrivate(run, random);
+      return TrainingPlan.withUpdateRules(makePrivate(run, random));
     }
     if (random.nextInt(3) == 0) {
       run.getParticipation().setExpectedAgents(RunDefinition.LARGE_AGENTS);
@@ -151,10 +157,18 @@ final class SimulatedRun {
         run.getPruning().setPolicy("prunefl");
         run.setInitialPruning(AggregatorDriver.initialPruning());
       }
-      default -> {}
-    }
-    return run.build();
-  }
+      case 3 -> makeTable(run);
+default -> {} }
+return TrainingPlan.withUpdateRules(run.build()); }
+
+/** Its uploads have validation sums in each round, and any importance in every second one. */
+private static void makeTable(TrainingRun.Builder run) {
+Feature column = new Feature.Number("x", 0, 1, OptionalDouble.empty());
+run.setAlgorithm(TrainingPlan.TABLE_ALGORITHM).setArchitecture(new Architecture("tabular", List.of(1, 1, 1), 2, 4))
+.setData(LogData.write(DataSpec.ofTable(Optional.of("y"), List.of("a", "b"), List.of(column))))
+.setCost(new CostCoefficients("test", 1.0, 1.0, List.of(1.0, 1.0, 1.0), null)).setShardValues(20);
+run.getPruning().setReconfigureEvery(2);
+}
 
   private static TrainingRun makePrivate(TrainingRun.Builder builder, Random random) {
     SortedMap<String, ByteBuffer> agents = new TreeMap<>();

@@ -137,7 +137,7 @@ final class Simulation {
       assertThat(audits.getLast().finished()).as(run.run.id() + " is verified to its end").isTrue();
     }
     for (TrainingPlan other :
-        TrainingPlans.all(log).stream().filter(r -> r.id().startsWith("odd")).toList()) {
+        TrainingPlans.among(log.runs()).stream().filter(r -> r.id().startsWith("odd")).toList()) {
       Verification audit = new RunVerifier(log, other, options(""), _ -> {}).verify();
       assertThat(audit.violation().map(Throwable::getMessage))
           .as("audit of " + other.id())

@@ -72,7 +72,7 @@ class BadInputTest {
           --data          | TMP/file        | --data: TMP/file must end in .csv, .tsv, .txt, .xlsx, .json, .jsonl, .avro, .parquet or .npz.
           --data          | TMP/truncated   | --data: TMP/truncated/train-images-idx3-ubyte is shorter than its header says: 47040 bytes.
           --data          | TMP             | --data: TMP has several files that may be tables: empty.json, free.json, unclosed.json; name one of them.
-          --model         | resnet          | --model is resnet; it must be one of conv2, conv4, elastic, lenet5, logistic, mlp, resnet18, shallow, tabular, tiny, vgg11, mobilenet.
+          --model         | resnet          | --model is resnet; it must be one of conv2, conv4, lenet5, logistic, mlp, resnet18, shallow, tabular, tiny, vgg11, mobilenet.
           --port          | 70000           | --port is 0 (any free one) to 65535, not 70000.
           --port          | -1              | --port is 0 (any free one) to 65535, not -1.
           --dir           | TMP/file        | --dir TMP/file cannot be used: no permission to create it or write into it, or it is a file.
@@ -88,7 +88,7 @@ class BadInputTest {
           --link          | 1mb             | --link: '1mb' is not a speed: write it like 512kbit, 1mbit or 1.5mbit.
           --model lenet5 --link | 10kbit    | --link: A dense update takes up to 6:35; it must take less than agents.deadline and 15 minutes.
           --model lenet5 --set | cost=file:TMP/free.json | --set: cost: Cost model file:TMP/free.json: a weight of layer fc1 takes 0.0 seconds; it must take more than 0.
-          --set           | algorithm=statistics | algorithm is statistics, which trains no network; leave it out, and read a table's statistics afterwards with 'coppice statistics --dir'.
+          --set           | algorithm=histograms | algorithm is histograms, which trains no network; leave it out.
           --batch         | 61              | training.batch is 61; it must be at most the number of training images, 60.
           --set           | agents.trusted-keys=TMP/one-key | --set: agents.trusted-keys has keys for 1 agents; it must have at least agents.expected, 2.
           --report        | TMP/none/r.json | --report TMP/none/r.json cannot be written: there is no directory TMP/none.

@@ -439,7 +439,7 @@ class OddTablesTest {
                 + i % 3);
     Overrides noisy = new Overrides().set("privacy.epsilon=3.5");
     LocalData data = demo("by:site", noisy);
-    assertThat(LogData.read(data.statistics().orElseThrow()).columns())
+    assertThat(LogData.read(data.plan().statistics().orElseThrow()).columns())
         .hasSize(3)
         .contains(new Feature.Category("alloy", List.of("brass", "steel")));
 

@@ -46,7 +46,7 @@ class PackagesTest {
             "dpsgd", "NoiseDefaults",
             "solve", "Pretrained|DefinitionBuilder",
             "statistics",
-                "DataDefaults|NoiseDefaults|StatisticsRun|Federation|VerifiedStatistics|StatisticsCommand|AuditController");
+                "RunDraft|NoiseDefaults|StatisticsRun|Federation|VerifiedStatistics");
     assertThat(Algorithm.all()).hasSizeGreaterThanOrEqualTo(4);
     for (Algorithm algorithm : Algorithm.all()) {
       String own = algorithm.getClass().getPackageName();
@@ -96,8 +96,13 @@ class PackagesTest {
         .check(PRODUCT);
   }
 
-  @Test
-  void packagesFormNoCycle() {
+  /** So a new algorithm or network needs neither a new aggregator nor a new relay. */
+@Test void theProtocolAndItsServicesKnowNoTraining() {
+String kernel = "io\\.coppice\\.(common|schemas|shaded|protocol|service|aggregator|relay)\\.";
+noClasses().that().haveNameMatching(kernel + ".*").should().dependOnClassesThat().haveNameMatching("(?!" + kernel + ")io\\.coppice\\..*").check(PRODUCT);
+}
+
+@Test void packagesFormNoCycle() {
     assertThat(PRODUCT.contain(TrainingPlan.class)).as("other modules are read").isTrue();
     slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(PRODUCT);
   }

@@ -1,5 +1,6 @@
 package io.coppice.audit;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.bundle.BundleEvidence;
@@ -46,7 +47,7 @@ class ReleasedBundleTest {
     Set<String> policies = new HashSet<>();
     for (Path bundle : bundles()) {
       try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
-        TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
+        TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         algorithms.add(run.algorithm().name());
         List<MaskOrigin> origins = new ArrayList<>();
         evidence.forEach(
@@ -70,7 +71,7 @@ class ReleasedBundleTest {
   void storedRunsKeepTheirSeal(Path bundle) throws Exception {
     try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
       assertThat(evidence.checkFiles(fraction -> {})).isEmpty();
-      TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
+      TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
       Verification verification =
           new RunVerifier(evidence, run, RunVerifier.Options.all(), round -> {}).verify();
       assertThat(verification.violation()).isEmpty();
@@ -84,7 +85,7 @@ class ReleasedBundleTest {
   void reportsAChangedUpdateInOneSentence() throws Exception {
     try (BundleEvidence evidence = BundleEvidence.open(BUNDLES.resolve("fedavg-open"))) {
       MemoryEvidence log =
-          new MemoryEvidence(evidence, evidence.find(Optional.empty()).orElseThrow());
+          new MemoryEvidence(evidence, evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow());
       LogRecord update = log.first(Topic.UPDATES, UpdateShard.class, u -> u.getRound() == 2);
       String agent = ((UpdateShard) update.value()).getAgentId();
       log.change(

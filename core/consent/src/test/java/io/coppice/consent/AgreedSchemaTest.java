@@ -161,7 +161,7 @@ class AgreedSchemaTest {
     TrainingPlan run = run(without, spec);
     List<Feature> columns = new ArrayList<>(spec.columns());
     columns.set(0, Feature.Number.ofRange("cost", 0, 2000));
-    TableHistograms histograms = new TableHistograms(spec.withColumns(columns));
+    TableHistograms histograms = new TableHistograms(spec.withColumns(columns), true);
     DataSpec probe =
         spec.withColumns(List.of(columns.getFirst(), new Feature.Category("dose", List.of("1"))));
     List<double[]> before = sums(without, run, histograms);
@@ -322,7 +322,7 @@ class AgreedSchemaTest {
                 Optional.of(data.schema()),
                 Optional.empty(),
                 Set.of(),
-                false,
+                false, 0,
                 LocalDate.EPOCH));
   }
 

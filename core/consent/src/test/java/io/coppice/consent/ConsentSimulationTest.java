@@ -325,7 +325,7 @@ class ConsentSimulationTest {
               Optional.empty(),
               Optional.empty(),
               ended,
-              false,
+              false, 0,
               LocalDate.EPOCH))) {
         return false;
       }

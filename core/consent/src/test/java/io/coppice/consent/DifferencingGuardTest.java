@@ -195,13 +195,6 @@ class DifferencingGuardTest {
     assertThat(useMapped("a,b,class", 200, options).positions()).isEqualTo(first.positions());
   }
 
-  @Test
-  void statisticsMayNameAColumnThatTheTableLacks() throws IOException {
-    DataSpec run = table("a,b,class", IntStream.range(0, 60), DifferencingGuardTest::row).spec();
-    Dataset lacking = table("a,c,class", IntStream.range(0, 60), DifferencingGuardTest::row);
-    assertThat(new DifferencingGuard(home(), lacking, run, "counted-").choose(lacking).size())
-        .isEqualTo(60);
-  }
 
   @Test
   @Tag("slow")

@@ -44,7 +44,7 @@ class FixedAnswersTest {
 
   private boolean trustsRecipes = true;
   private int samples = 50;
-  private Optional<List<String>> countingRuns = Optional.empty();
+  
   private Optional<ExpectedSchema> schema = Optional.empty();
 
   @BeforeEach
@@ -56,7 +56,7 @@ class FixedAnswersTest {
     return refusal(
         defined,
         new RunFacts.Data(
-            RunFacts.Start.UNCHECKED, schema, Optional.empty(), Set.of(), false, LocalDate.EPOCH));
+            RunFacts.Start.UNCHECKED, schema, Optional.empty(), Set.of(), false, 0, LocalDate.EPOCH));
   }
 
   private String refusal(TrainingRun defined, RunFacts step) {
@@ -69,7 +69,7 @@ class FixedAnswersTest {
             definition,
             samples,
             Optional.of(PrivacyBudget.Limit.NONE),
-            countingRuns);
+            Optional.empty());
     ConsentDecision decision =
         ConsentRules.decide(TrainingPlan.of(defined, 0), ConsentState.of(terms), step);
     assertThat(decision).isNotInstanceOf(ConsentDecision.Ask.class);
@@ -160,38 +160,7 @@ class FixedAnswersTest {
         new ExpectedSchema(Dataset.ofBytes(new Dataset.Shape(1, 1, 1, 12), new byte[9], labels)));
   }
 
-  @Test
-  void statisticsMustBeNamed() {
-    allowsOpenRuns = true;
-    countingRuns = Optional.of(List.of("r"));
-    assertThat(refusal(run)).isEmpty();
-    assertThat(refusal(statistics("r-statistics").definition())).contains("add it to --run");
-    countingRuns = Optional.of(List.of("r", "r-statistics"));
-    assertThat(refusal(statistics("r-statistics").definition())).isEmpty();
-    assertThat(refusal(statistics("r-statistics-2").definition())).contains("add it to --run");
-  }
 
-  private static TrainingPlan statistics(String id) {
-    DataSpec spec =
-        new DataSpec(
-            Optional.of("label"),
-            List.of("ill", "well"),
-            null,
-            List.of(new Feature.Category("work", List.of("*"))),
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null);
-    return TrainingPlan.of(
-        RunPlanner.statistics(
-                new Overrides(), Facts.of(Purpose.EXPERIMENT), new StatisticsQuery(spec))
-            .named(id),
-        0);
-  }
 
   @Test
   void foreignWeightsNeedTheDigestWithNoiseToo() {

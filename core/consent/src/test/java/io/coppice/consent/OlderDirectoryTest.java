@@ -96,7 +96,7 @@ class OlderDirectoryTest {
     TrainingPlan run =
         TrainingPlan.of(
             Definitions.run("again")
-                .setArchitecture(new Architecture("mlp", stored.input(), 2))
+                .setArchitecture(new Architecture("mlp", stored.input(), 2, null))
                 .setData(LogData.write(stored.data()))
                 .build(),
             0);

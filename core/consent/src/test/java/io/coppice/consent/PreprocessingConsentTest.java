@@ -1,5 +1,7 @@
 package io.coppice.consent;
 
+import java.time.Instant;
+import io.coppice.schemas.TrainingRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
@@ -159,7 +161,7 @@ class PreprocessingConsentTest {
             Optional.of(site.data.schema()),
             statistics,
             Set.of(),
-            false,
+            false, 0,
             LocalDate.EPOCH));
   }
 
@@ -260,15 +262,23 @@ class PreprocessingConsentTest {
     }
   }
 
-  private TrainingPlan statistics() throws IOException {
-    return TrainingPlan.of(
-        RunPlanner.statistics(
-                LocalPartners.join(new Overrides(), _ -> KEY),
-                Facts.of(Purpose.OPERATOR),
-                new StatisticsQuery(run(USUAL).dataSpec()))
-            .definition(),
-        0);
-  }
+  private TrainingPlan statistics() throws IOException { return statistics(USUAL); }
+
+private TrainingPlan statistics(String schema) throws IOException {
+Path file = Files.writeString(directory.resolve("run.yaml"), "algorithm: histograms\ndata: " + schema);
+TrainingRun run = LocalPartners.join(new Overrides().file(file).set("privacy.epsilon=8").set("agents.expected=3"), _ -> KEY).complete().setCreatedAt(Instant.EPOCH).build();
+run.getPrivacy().setNoiselessTraining(true);
+return TrainingPlan.of(run, 0);
+}
+
+/** Noise covers histograms that lack a frequent class, but nothing covers such a training. */
+@Test void histogramsCarryNoMissingClassIntoATrainingWithoutNoise() throws IOException {
+String lacking = USUAL.replace("ill, well", "nobody, well");
+Site site = partner("a", rows(100, 30));
+decide(site, statistics(lacking), Optional.empty()).enforce();
+
+assertThat(decide(site, run(lacking), Optional.of(statistics(lacking)))).isInstanceOf(ConsentDecision.Ask.class);
+}
 
   /** A partner that has joined statistics without a question. */
   private Site counted(List<String> rows) throws IOException {
@@ -290,12 +300,11 @@ class PreprocessingConsentTest {
 
   @Test
   void repeatedStatisticsCoverOnePreprocessing() throws IOException {
-    String codes = USUAL.replace("number, mean: 50, deviation: 30", "category, values: ['007']");
-    assertThat(steered(counted(rows(100, 30)), codes)).isEqualTo("joins");
+    assertThat(steered(counted(rows(100, 30)), withMean(49))).isEqualTo("joins");
     Site restarted = counted(rows(100, 30));
     assertThat(steered(restarted, USUAL)).isEqualTo("UNANSWERED");
     assertThat(answer(restarted, run(withMean(51)))).isEqualTo("UNANSWERED");
-    assertThat(steered(restarted, codes)).isEqualTo("joins");
+    assertThat(steered(restarted, withMean(49))).isEqualTo("joins");
   }
 
   @Test
@@ -330,14 +339,6 @@ class PreprocessingConsentTest {
         .isEqualTo("UNANSWERED");
   }
 
-  @Test
-  void trainingWithNoiseMakesStatisticsAQuestion() throws IOException {
-    Site data = partner("a", rows(100, 30));
-    assertThat(answer(data, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
-    assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
-    assertThat(new ConsentPolicy(home("a")).state().preprocessing().changes(statistics()))
-        .anyMatch(line -> line.startsWith("noise: none"));
-  }
 
   private static String any(List<String> choices, Random random) {
     return choices.get(random.nextInt(choices.size()));

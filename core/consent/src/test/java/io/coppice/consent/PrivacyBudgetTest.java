@@ -51,7 +51,7 @@ class PrivacyBudgetTest {
                   Optional.empty(),
                   Optional.empty(),
                   Set.of(ended),
-                  false,
+                  false, 0,
                   LocalDate.EPOCH))
           .enforce();
     }

@@ -168,11 +168,7 @@ class RunConsentTest {
 
   @Test
   void anExceptionForStatisticsCoversOneTrainingWithTheDefaults() {
-    StatisticsQuery query = new StatisticsQuery(clinic.run("any").dataSpec().withoutRamps());
-    TrainingPlan statistics =
-        clinic.define(
-            "a-statistics",
-            RunPlanner.statistics(Clinic.given(), Clinic.COALITION, query).definition());
+    TrainingPlan statistics = clinic.histograms("a-statistics");
     assertThat(question(statistics)).containsExactly(NO_NOISE);
     agree(statistics);
     assertThat(question(clinic.run("probe", "training.batch=5000"))).containsExactly(SETTINGS);

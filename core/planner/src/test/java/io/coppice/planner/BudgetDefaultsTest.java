@@ -1,5 +1,7 @@
 package io.coppice.planner;
 
+import io.coppice.pruning.CompactStack;
+import io.coppice.run.TestRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -85,10 +87,7 @@ class BudgetDefaultsTest {
 
   /** The largest mask that a run can end with, after random updates. */
   private Mask lastMask(TrainingPlan run, Mask first) {
-    if (run.validatesEachRound()) {
-      int widest = run.definition().getPruning().getMaxWidth();
-      return UnitMasks.ofWidth(run.architecture().stack(), widest);
-    }
+    
     if (run.algorithm().solvesHead()) {
       return run.lastRound() == 0 ? first : surgery(run, first);
     }
@@ -160,7 +159,7 @@ class BudgetDefaultsTest {
                   one.getPrivacy().setStatisticsEpsilon(1.0);
                   EarlierRound from = new EarlierRound("%064d".formatted(i + 1), 0, null);
                   one.setModel(new ModelDefinition(List.of(), null, from, true));
-                  return new TrainingPlan(one, 0, run.network(), null, run.layout());
+                  return TestRecords.withLayout(one, run.layout());
                 })
             .toList();
     return series.isEmpty()
@@ -286,10 +285,14 @@ class BudgetDefaultsTest {
 
   @Test
   void noBudgetWidensATable() {
-    assertThat(define(TABLE + " max-size=1GB").definition().getPruning())
-        .extracting("width", "maxWidth")
-        .containsExactly(64, 128);
-  }
+    assertThat(define(TABLE + " max-size=1GB").definition().getArchitecture().getWidth()).isEqualTo(64); }
+
+@Test void aBudgetNarrowsATable() {
+TrainingPlan run = define(TABLE + " max-macs=500");
+assertThat(run.definition().getArchitecture().getWidth()).isEqualTo(20);
+assertThat(run.prunesNothing()).isTrue();
+assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21")).hasMessageContaining("leave model.width out");
+}
 
   @Test
   void aSeriesKeepsOrLowersItsBudget() throws IOException {
@@ -319,11 +322,10 @@ class BudgetDefaultsTest {
   @Test
   void aSeriesOfTablesNarrowsToALowerBudget() {
     TrainingPlan first = define(TABLE);
-    Mask wide = UnitMasks.ofWidth(first.architecture().stack(), 128);
-
-    assertThat(after(first, wide, "max-macs=500").definition().getPruning())
-        .extracting("width", "maxWidth")
-        .containsExactly(20, 20);
+    Mask full = Mask.full(first.layout());
+TrainingPlan next = after(first, full, "max-macs=500");
+assertThat(next.validatesEachRound()).isTrue();
+assertThat(CompactStack.of(next.architecture().stack(), lastMask(next, full)).stack().multiplications()).isLessThanOrEqualTo(500);
   }
 
   @ParameterizedTest

@@ -67,10 +67,10 @@ class DataDefaultsTest {
 
   @Test
   void anAlgorithmWithoutANetworkKeepsItsOwnRounds() throws IOException {
-    Overrides draft = new Overrides().set("algorithm=statistics");
+    Overrides draft = new Overrides().set("algorithm=histograms");
 
     assertThat(definition(draft, table(40)).definition().getRounds())
-        .isEqualTo(StatisticsQuery.ROUNDS);
+        .isEqualTo(1);
   }
 
   private static TrainingPlan definition(Overrides draft, Dataset data) {

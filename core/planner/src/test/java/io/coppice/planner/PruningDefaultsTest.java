@@ -102,7 +102,7 @@ class PruningDefaultsTest {
         Files.writeString(directory.resolve("a.csv"), "size,label\n" + "1.5,a\n2.5,b\n".repeat(20));
     Dataset table = Datasets.open(file, Split.TRAIN);
     Facts facts = Plans.of(table, table.spec());
-    assertThat(Plans.define(given(""), facts).getPruning().getPolicy()).isEqualTo("width");
+    assertThat(Plans.define(given(""), facts).getPruning().getPolicy()).isEqualTo("none");
     assertThat(Plans.define(given("model.network=mlp"), facts).getPruning().getPolicy())
         .isEqualTo("units");
     assertThat(Plans.define(given("model.network=mlp rounds=150"), facts).getPruning().getPolicy())

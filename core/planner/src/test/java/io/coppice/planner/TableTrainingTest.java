@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.learning.training.ClippedTrainer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -54,15 +55,13 @@ class TableTrainingTest {
   }
 
   private static Mask mask(TrainingPlan run) {
-    return UnitMasks.ofWidth(run.architecture().stack(), run.definition().getPruning().getWidth());
+    return Mask.full(run.layout());
   }
 
   private static float[] train(TrainingPlan run, Dataset data) {
     int steps = run.definition().getTraining().getLocalSteps();
     int batch = run.definition().getTraining().getBatchSize();
-    NestedTrainer trainer =
-        new NestedTrainer(
-            run.architecture(), run.loss(), run.definition().getPruning().getWidth(), batch);
+    ClippedTrainer trainer = new ClippedTrainer(run.architecture(), run.loss(), batch);
     BatchSequence batches = new BatchSequence(data.size(), 0, "a");
     Dataset fitted = run.preprocess(data);
     Mask all = mask(run);
@@ -73,8 +72,7 @@ class TableTrainingTest {
               fitted,
               batches.indices(r, steps, batch),
               model,
-              run.learningRate(r),
-              false,
+              all, run.learningRate(r), null,
               () -> true);
       all.scatterAdd(update.decayed(model, all, run.weightDecay(r)).activeDelta(), model);
     }
@@ -155,7 +153,7 @@ class TableTrainingTest {
   @Test
   void aPartnerAloneLearnsManyClassesToo() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
-    TrainingPlan run = define(data, new Overrides().set("pruning.width=64"));
+    TrainingPlan run = define(data, new Overrides().set("model.width=64"));
     Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
     float[] alone =
@@ -167,38 +165,33 @@ class TableTrainingTest {
   }
 
   @Test
-  void aSeriesStartsAtItsWidthAndLearnsManyNewClassesWithLargerSteps() throws IOException {
+  void aSeriesKeepsItsWidthAndLearnsManyNewClassesWithLargerSteps() throws IOException {
     TrainingPlan first =
-        define(table(200, i -> i + ".5,kind" + i % 2), new Overrides().set("max-macs=8000"));
-    Mask narrow = UnitMasks.ofWidth(first.architecture().stack(), 16);
+        define(table(200, i -> i + ".5,kind" + i % 2), new Overrides().set("model.width=16"));
+    Mask narrow = Mask.full(first.layout());
     Facts facts =
         Plans.after(first, narrow, IntStream.range(2, 26).mapToObj(c -> "kind" + c).toList());
 
     TrainingRun next = Plans.define(new Overrides(), facts);
 
-    assertThat(next.getPruning()).extracting("policy", "width").containsExactly("width", 16);
-    assertThat(next.getPruning().getMaxWidth())
-        .as("more classes leave less room")
-        .isBetween(32, first.definition().getPruning().getMaxWidth() - 1);
+    assertThat(next.getArchitecture().getWidth()).isEqualTo(16);
     assertThat(next.getTraining().getLearningRate()).isEqualTo(0.5);
     RunModel trained = new RunModel(0, null, narrow, first.initialParameters());
     float[] weights = ContinuedModel.parameters(first, trained, next);
     assertThat(Mask.ofNonZero(TrainingPlan.of(next, 0).layout(), weights).density())
-        .as("neurons to grow")
+        
         .isEqualTo(1);
-    next.getPruning().setWidth(64);
+    next.getArchitecture().setWidth(64);
     assertThatThrownBy(() -> ContinuedModel.parameters(first, trained, next))
-        .hasMessageContaining("above the 16");
+        .hasMessageContaining("model.width differs");
   }
 
   @Test
   void anOlderSeriesKeepsItsRecipe() throws IOException {
     TrainingPlan old =
-        define(table(200, i -> i + ".5," + i % 2), new Overrides().set("model.network=tabular"));
+        define(table(200, i -> i + ".5," + i % 2), new Overrides().set("algorithm=fedavg"));
     assertThat(Plans.define(new Overrides(), Plans.after(old)).getAlgorithm()).isNull();
-    assertThatThrownBy(
-            () -> Plans.define(new Overrides().set("pruning.width=32"), Plans.after(old)))
-        .hasMessageContaining("only for algorithm fedavg-table");
+    
   }
 
   /** Partners of earlier versions can take part in such a run. */

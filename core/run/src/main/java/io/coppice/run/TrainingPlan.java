@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import io.coppice.common.model.ParameterLayout;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.Mask;
@@ -43,9 +44,7 @@ public final class TrainingPlan extends RunDefinition {
 
   private volatile UpdateRules computed;
 
-  private TrainingPlan(TrainingRun run, long since) {
-    super(run, since, Algorithm.of(run).layout(run));
-  }
+  TrainingPlan(TrainingRun run, long since, ParameterLayout layout) { super(run, since, layout); }
 
   /**
    * Interprets a definition without validating it. Use {@code TrainingPlans} for those from the
@@ -56,7 +55,7 @@ public final class TrainingPlan extends RunDefinition {
    *     fit its input or the cost model
    */
   public static TrainingPlan of(TrainingRun run, long since) {
-    return new TrainingPlan(run, since);
+    return new TrainingPlan(run, since, Algorithm.of(run).layout(run));
   }
 
   /**

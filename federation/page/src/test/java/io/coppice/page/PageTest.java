@@ -98,50 +98,6 @@ class PageTest {
     return context;
   }
 
-  /** The written run has no updates, so the server must not show a result for it. */
-  @Test
-  void statisticsAreDrawnOnlyIfTheyVerify() throws Exception {
-    DataSpec asked =
-        DataSpec.ofTable(
-            Optional.of("label"),
-            List.of("ill", "well"),
-            List.of(new Feature.Number("age", 0, 1, OptionalDouble.empty())));
-    TrainingRun.Builder definition =
-        TrainingRun.newBuilder(
-                RunPlanner.statistics(
-                        new Overrides().set("agents.expected=4"),
-                        Facts.of(Purpose.EXPERIMENT),
-                        new StatisticsQuery(asked))
-                    .definition())
-            .setRunId("study")
-            .setCreatedAt(Instant.now());
-    try (WrittenRun run = new WrittenRun(log, definition.build());
-        BrowserContext context = context(ColorScheme.LIGHT)) {
-      run.write(() -> AGENTS.forEach(run::join));
-      IntStream.range(0, StatisticsQuery.ROUNDS).forEach(_ -> run.playRound(0));
-      Page page = context.newPage();
-      page.navigate(address("run/study"));
-      assertThat(page.locator(".lead")).containsText("has no verified statistics");
-
-      TableStatistics found =
-          new TableStatistics(
-              asked,
-              List.of(
-                  new Distribution.Numbers(
-                      "age", 100, new TreeMap<>(Map.of(40.0, 30L, 42.0, 60L)))),
-              new Distribution.Words("label", 100, 0, Map.of("<b>ill", 75L)),
-              List.of(),
-              List.of());
-      String json = new StatisticsReport(found).json().toString();
-      page.route("**/statistics", route -> route.fulfill(new Route.FulfillOptions().setBody(json)));
-      page.reload();
-      assertThat(page.locator("figure"))
-          .containsText(new String[] {"<b>ill75.0 % (other)25.0 %", "10.0 % missing"});
-      assertThat(page.locator("rect title"))
-          .hasText(new String[] {"40: 30 rows", "41: 0 rows", "42: 60 rows"});
-      assertThat(new AxeBuilder(page).analyze().getViolations()).isEmpty();
-    }
-  }
 
   private String address(String view) {
     return server.address() + "/#/" + view;

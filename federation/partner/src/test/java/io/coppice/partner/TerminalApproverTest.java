@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.planner.Recipe;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.PrintWriter;
@@ -23,7 +24,7 @@ class TerminalApproverTest {
   @Test
   void defaultsWithoutNoiseAreAnExceptionIfNoiseIsRequired() {
     assertThat(form(true))
-        .containsSubsequence("Without it: none.", "If you make an exception", RoundControl.LIMITS);
-    assertThat(form(false)).contains(RoundControl.LIMITS).doesNotContain("exception");
+        .containsSubsequence("Without it: none.", "If you make an exception", Recipe.TABLE_LIMITS);
+    assertThat(form(false)).contains(Recipe.TABLE_LIMITS).doesNotContain("exception");
   }
 }

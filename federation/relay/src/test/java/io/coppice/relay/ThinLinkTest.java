@@ -106,7 +106,7 @@ class ThinLinkTest {
 
   @BeforeEach
   void join() throws Exception {
-    kafka.define(Definitions.run(name).build());
+    kafka.define(Definitions.run(name).build(), _ -> List.of());
     link = new BadLink(coalition.address().getPort());
     Invitation invitation = coalition.invite(name);
     Path key = home.resolve("partner.pem");
@@ -303,7 +303,7 @@ class ThinLinkTest {
       coalition.invite("newcomer");
       assertThat(poll.get()).isEmpty();
       news = way.news();
-      kafka.define(Definitions.run("awaited").build());
+      kafka.define(Definitions.run("awaited").build(), _ -> List.of());
       while (way.news() == news) {
         Thread.sleep(10);
       }

@@ -1,5 +1,6 @@
 package io.coppice.fuzz;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
@@ -83,7 +84,7 @@ class RecordsFuzzTest {
               "fedavg-private",
               "dpsgd",
               "solve",
-              "statistics",
+              
               "fedavg-table",
               "dpsgd-table",
               "histograms")
@@ -120,7 +121,7 @@ class RecordsFuzzTest {
     static Run read(String name) {
       String bundle = "core/audit/src/test/resources/bundles/" + name;
       try (BundleEvidence evidence = BundleEvidence.open(Repository.file(bundle))) {
-        TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
+        TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         List<Entry> entries = new ArrayList<>();
         for (Topic topic : TOPICS) {
           evidence.forEach(run, topic, SpecificRecord.class, (at, _) -> entries.add(entry(at)));
@@ -231,7 +232,7 @@ class RecordsFuzzTest {
     switch (entry.topic()) {
       case SUBMISSIONS -> records.submission(entry);
       case METRICS -> records.metric(entry).ifPresent(_ -> show(run, entry));
-      case RUNS -> RunRecords.definition(entry, SERDES, 1, _ -> {});
+      case RUNS -> RunRecords.definition(entry, SERDES, 1, _ -> {}).flatMap(TrainingPlans::of);
       case MASKS -> records.mask(entry);
       case AGGREGATES -> records.aggregate(entry);
       case CHECKPOINTS -> records.checkpoint(entry);

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -156,7 +157,9 @@ class AlgorithmContractTest {
     if (logs.containsKey(Kind.OPEN)) { // the others have secret randomness
       assertThat(last(restarted).parameters())
           .containsExactly(last(logs.get(Kind.OPEN)).parameters());
-      checkAgreement(logs.get(Kind.OPEN), logs.get(Kind.PRIVATE));
+      }
+if (logs.containsKey(Kind.PRIVATE)) {
+checkAgreement(logs.get(Kind.OPEN), logs.get(Kind.PRIVATE));
     }
     if (logs.containsKey(Kind.NOISY)) {
       checkNoise(logs.get(Kind.NOISY));
@@ -166,7 +169,7 @@ class AlgorithmContractTest {
   @Test
   void epsilonNeedsALimitedSensitivity() {
     assertThat(kinds("fedavg")).containsExactly(Kind.OPEN, Kind.PRIVATE);
-    assertThat(kinds("statistics")).containsExactly(Kind.OPEN, Kind.PRIVATE);
+    assertThat(kinds("histograms")).containsExactly(Kind.OPEN, Kind.NOISY);
     assertThat(kinds("solve")).containsExactly(Kind.OPEN, Kind.PRIVATE);
     assertThat(kinds("dpsgd")).containsExactly(Kind.NOISY);
     assertThat(kinds("column-means")).containsExactly(Kind.values());
@@ -271,7 +274,7 @@ class AlgorithmContractTest {
             .setRunId(algorithm + "-" + name)
             .setCreatedAt(Instant.now())
             .build();
-    return cluster.kafka().define(run, plan(algorithm, kind).weights(run));
+    return TrainingPlans.define(cluster.kafka(), run, plan(algorithm, kind).weights(run));
   }
 
   private static AgentRunner start(TrainingPlan run, String agent) {

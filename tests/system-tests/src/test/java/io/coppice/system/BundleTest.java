@@ -230,8 +230,8 @@ class BundleTest {
       implements EvidenceSource {
 
     @Override
-    public List<TrainingPlan> runs() {
-      return TrainingPlans.all(log);
+    public List<RunDefinition> runs() {
+      return log.runs();
     }
 
     @Override
@@ -240,12 +240,12 @@ class BundleTest {
     }
 
     @Override
-    public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
+    public RecordCursor read(RunDefinition run, Topic topic, int partition) {
       return readFrom(run, topic, partition, 0);
     }
 
     @Override
-    public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
+    public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
       RecordCursor records = log.readFrom(run, topic, partition, offset);
       return new RecordCursor() {
         @Override

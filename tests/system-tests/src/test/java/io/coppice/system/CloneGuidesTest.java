@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.TrainingPlan;
@@ -52,7 +53,7 @@ class CloneGuidesTest {
                   + " --model logistic --set pruning.initial=false --set agents.deadline=1h");
       start.await("waits for agents");
 
-      TrainingPlan run = cluster.kafka().find(Optional.of("mnist-1")).orElseThrow();
+      TrainingPlan run = TrainingPlans.find(cluster.kafka(), Optional.of("mnist-1")).orElseThrow();
       List.of("south-1", "south-2", "south-3").forEach(agent -> cluster.startAgent(run, agent));
       try (HandmadeAgent slow = new HandmadeAgent(cluster, run, "south-0")) {
         slow.play(1);

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -92,6 +93,6 @@ class CommandsTest {
   }
 
   private static TrainingPlan define(String id) throws Exception {
-    return kafka.define(TestRuns.tiny(id, 1, new Participation(1, 1, 1000L, null)).build());
+    return TrainingPlans.define(kafka, TestRuns.tiny(id, 1, new Participation(1, 1, 1000L, null)).build());
   }
 }

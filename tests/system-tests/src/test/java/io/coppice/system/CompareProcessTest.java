@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
@@ -81,7 +82,7 @@ class CompareProcessTest {
   private static void everyRunHolds(Path directory, int runs) {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
       EventLog kafka = EventLog.of(cluster.config());
-      List<TrainingPlan> found = kafka.runs();
+      List<TrainingPlan> found = TrainingPlans.all(kafka);
       assertThat(found).hasSize(runs);
       for (TrainingPlan run : found) {
         // What suits a hundred images per agent. Otherwise, comparisons take the papers' five.
@@ -91,7 +92,7 @@ class CompareProcessTest {
           Proof.holdsFor(log);
         }
       }
-      assertThat(kafka.find(Optional.of("comparison-prunefl"))).isPresent();
+      assertThat(TrainingPlans.find(kafka, Optional.of("comparison-prunefl"))).isPresent();
     }
   }
 

@@ -196,7 +196,7 @@ class DemoLogTest {
 
   private void verifiesAllRunsIfNoneIsNamed() throws Exception {
     EventLog kafka = EventLog.of(log);
-    kafka.define(Definitions.run("second").build());
+    TrainingPlans.define(kafka, Definitions.run("second").build());
 
     assertThat(onLog("audit", "verify", "--quiet").out())
         .contains("Run " + run + " is verified.")

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -239,8 +240,8 @@ class DemoProcessTest {
   private static void theLogHolds(Path directory) {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
       EventLog kafka = EventLog.of(cluster.config());
-      assertThat(kafka.runs()).hasSize(1);
-      TrainingPlan run = kafka.find(Optional.empty()).orElseThrow();
+      assertThat(TrainingPlans.all(kafka)).hasSize(1);
+      TrainingPlan run = TrainingPlans.find(kafka, Optional.empty()).orElseThrow();
       try (RunLog log = new RunLog(kafka, run, "read_committed")) {
         log.readOn();
         Proof.holdsFor(log);

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -94,7 +95,7 @@ class DiskTamperTest {
   private Verification verify() throws InterruptedException {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(log, 0)) {
       try (KafkaEvidence evidence = new KafkaEvidence(EventLog.of(cluster.config()))) {
-        TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
+        TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         return new RunVerifier(evidence, run, RunVerifier.Options.all(), verdict -> {}).verify();
       }
     }

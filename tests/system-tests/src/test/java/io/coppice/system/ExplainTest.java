@@ -116,8 +116,8 @@ class ExplainTest {
     }
 
     @Override
-    public List<TrainingPlan> runs() {
-      return TrainingPlans.all(log);
+    public List<RunDefinition> runs() {
+      return log.runs();
     }
 
     @Override
@@ -126,12 +126,12 @@ class ExplainTest {
     }
 
     @Override
-    public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
+    public RecordCursor read(RunDefinition run, Topic topic, int partition) {
       return readFrom(run, topic, partition, 0);
     }
 
     @Override
-    public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
+    public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
       assertThat(topic).isNotEqualTo(Topic.UPDATES);
       RecordCursor records = log.readFrom(run, topic, partition, offset);
       return new RecordCursor() {

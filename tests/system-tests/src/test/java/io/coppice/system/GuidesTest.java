@@ -31,7 +31,7 @@ class GuidesTest extends CoalitionStory {
   @Test
   void hospitals() throws IOException {
     coalitions();
-    statistics();
+    
     try (Guide retraining = new Guide("docs/retraining.md")) {
       series(retraining);
       thinLinks();
@@ -88,12 +88,6 @@ class GuidesTest extends CoalitionStory {
         : worstRadius > 19 && worstConcavePoints > 0.16;
   }
 
-  private void statistics() {
-    try (Guide guide = new Guide("docs/statistics.md")) {
-      assertThat(operator.shell(guide.next("statistics"))).contains("mean radius", "450");
-      assertThat(reader.shell(guide.next("statistics"))).contains("mean radius", "450");
-    }
-  }
 
   private void series(Guide guide) throws IOException {
     assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -74,9 +75,8 @@ class ImportedNetworkTest {
   private static RunLog run(String id, Overrides draft) throws Exception {
     TrainingRun definition = draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
     TrainingPlan run =
-        cluster
-            .kafka()
-            .define(
+        TrainingPlans.define(cluster
+            .kafka(), 
                 definition,
                 RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT)).weights(definition));
     cluster.startAgent(run, "agent-0");
@@ -125,7 +125,7 @@ class ImportedNetworkTest {
     try (BundleEvidence copy = BundleEvidence.open(bundle)) {
       assertThat(
               new RunVerifier(
-                      copy, copy.runs().getFirst(), RunVerifier.Options.all(), verdict -> {})
+                      copy, TrainingPlans.require(copy.runs().getFirst()), RunVerifier.Options.all(), verdict -> {})
                   .verify()
                   .finished())
           .isTrue();

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -267,7 +268,7 @@ final class LocalCluster extends TestCluster {
   }
 
   private Stream<RunState> unfinished() {
-    return kafka.states(kafka.runs()).stream().filter(state -> !state.isOver());
+    return kafka.states(TrainingPlans.all(kafka)).stream().filter(state -> !state.isOver());
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
@@ -142,7 +143,7 @@ class ManyPartnersTest {
   }
 
   private TrainingPlan run(String id) {
-    return cluster.kafka().find(Optional.of(id)).orElseThrow();
+    return TrainingPlans.find(cluster.kafka(), Optional.of(id)).orElseThrow();
   }
 
   private RunLog finish(String id) throws InterruptedException {

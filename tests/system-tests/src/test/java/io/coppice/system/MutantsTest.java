@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.protocol.log.IgnoredRecord;
@@ -69,7 +70,7 @@ class MutantsTest {
       cluster.await(run, "a checkpoint", log -> !log.checkpoints().isEmpty());
       cluster.stopAgent("agent-1");
       adversary.write(WHILE_THE_RUN_WAITS);
-      assertThat(cluster.kafka().find(Optional.of(run.id()))).contains(run);
+      assertThat(TrainingPlans.find(cluster.kafka(), Optional.of(run.id()))).contains(run);
 
       assertThat(cluster.failures()).isZero();
       cluster.stopPruning();

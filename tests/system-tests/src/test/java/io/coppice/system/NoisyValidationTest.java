@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.schemas.Validity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.protocol.log.EventLog;
@@ -82,7 +83,7 @@ class NoisyValidationTest extends CoalitionStory {
     try (TransactionalWriter writer =
         new TransactionalWriter(log.cluster(), "invented", run.id())) {
       writer.begin();
-      writer.sendMetric(log.serdes(), new RoundValidated(round, 0.05, 0.005));
+      writer.sendMetric(log.serdes(), new RoundValidated(round, 0.05, 0.005, 1.0, Validity.VALID));
       writer.commit();
     }
   }

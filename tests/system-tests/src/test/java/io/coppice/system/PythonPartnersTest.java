@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -522,7 +523,7 @@ class PythonPartnersTest {
     List.of(settings).forEach(setting -> command.add("--set=" + setting));
     CommandRun operator = CommandRun.of(command.toArray(String[]::new));
     assertThat(operator.exitCode()).as(operator.err()).isZero();
-    return cluster.kafka().find(Optional.of(id)).orElseThrow();
+    return TrainingPlans.find(cluster.kafka(), Optional.of(id)).orElseThrow();
   }
 
   /** Verifies the run from its log, and waits until all scripts have ended. */

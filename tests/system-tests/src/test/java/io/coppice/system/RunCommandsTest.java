@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -70,7 +71,7 @@ class RunCommandsTest {
     assertThat(start.out())
         .startsWith("Run " + id + " is defined")
         .contains("coppice run watch " + id + " --bootstrap");
-    return cluster.kafka().find(Optional.of(id)).orElseThrow();
+    return TrainingPlans.find(cluster.kafka(), Optional.of(id)).orElseThrow();
   }
 
   private static void assertRefused(CommandRun run, int exitCode, String sentence) {
@@ -212,9 +213,9 @@ class RunCommandsTest {
             () -> run("start", "--no-privacy", "--file=" + settings, "--run=sized", "--watch"));
     Await.until(
         "the run is defined",
-        () -> cluster.kafka().find(Optional.of("sized")).isPresent(),
+        () -> TrainingPlans.find(cluster.kafka(), Optional.of("sized")).isPresent(),
         () -> String.valueOf(start.getNow(null)));
-    TrainingPlan sized = cluster.kafka().find(Optional.of("sized")).orElseThrow();
+    TrainingPlan sized = TrainingPlans.find(cluster.kafka(), Optional.of("sized")).orElseThrow();
     cluster.startAgent(sized, "e-0");
 
     assertThat(start.get().out()).contains("as ONNX", "of RAM", "That fits --max-size 50kB.");

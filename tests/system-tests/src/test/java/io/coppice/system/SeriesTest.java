@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Lineage;
@@ -52,7 +53,7 @@ class SeriesTest {
   private TrainingPlan started(String options) {
     CommandRun start = start(options);
     assertThat(start.exitCode()).as(start.err()).isZero();
-    return cluster.kafka().runs().getLast();
+    return TrainingPlans.all(cluster.kafka()).getLast();
   }
 
   @BeforeEach
@@ -77,7 +78,7 @@ class SeriesTest {
   }
 
   private Set<String> needed() {
-    return Continuation.needed(RunView.of(cluster.kafka(), cluster.kafka().runs()));
+    return Continuation.needed(RunView.of(cluster.kafka(), TrainingPlans.all(cluster.kafka())));
   }
 
   @Test
@@ -133,7 +134,7 @@ class SeriesTest {
     assertThat(start("--from last --data ../../data/mnist").out())
         .contains(
             "Continues from run few,", "start without --from", "New classes: 3, 4, 5, 6, 7, 8, 9.");
-    TrainingPlan wider = cluster.kafka().runs().getLast();
+    TrainingPlan wider = TrainingPlans.all(cluster.kafka()).getLast();
     assertThat(train(wider).masks().getLast().getActiveParameters()).isEqualTo(7850);
     assertThat(lineageFault(wider).orElseThrow()).contains("that run is open");
     auditSaysHowFarItChecked(wider);
@@ -144,7 +145,7 @@ class SeriesTest {
     MemoryEvidence own = cluster.evidence(run);
     assertThat(own.verify().link().orElseThrow()).contains("is not checked");
     MemoryEvidence archived =
-        cluster.evidence(cluster.kafka().find(Optional.of("few")).orElseThrow());
+        cluster.evidence(TrainingPlans.find(cluster.kafka(), Optional.of("few")).orElseThrow());
     archived.all(Topic.UPDATES).forEach(archived::remove);
     archived.all(Topic.AGGREGATES).forEach(archived::remove);
     Verification result =
@@ -182,7 +183,7 @@ class SeriesTest {
   /** A log of two runs. */
   private record Both(EvidenceSource older, EvidenceSource newer) implements EvidenceSource {
     @Override
-    public List<TrainingPlan> runs() {
+    public List<RunDefinition> runs() {
       return List.of(older.runs().getFirst(), newer.runs().getFirst());
     }
 
@@ -192,12 +193,12 @@ class SeriesTest {
     }
 
     @Override
-    public RecordCursor read(TrainingPlan run, Topic topic, int partition) {
+    public RecordCursor read(RunDefinition run, Topic topic, int partition) {
       return readFrom(run, topic, partition, 0);
     }
 
     @Override
-    public RecordCursor readFrom(TrainingPlan run, Topic topic, int partition, long offset) {
+    public RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset) {
       return (older.runs().contains(run) ? older : newer).readFrom(run, topic, partition, offset);
     }
 
@@ -208,6 +209,6 @@ class SeriesTest {
   private Optional<String> lineageFault(TrainingPlan run) throws InterruptedException {
     String earlier = run.definition().getModel().getFrom().getRun();
     return Lineage.fault(
-        cluster.kafka(), run, cluster.kafka().find(Optional.of(earlier)).orElseThrow());
+        cluster.kafka(), run, TrainingPlans.find(cluster.kafka(), Optional.of(earlier)).orElseThrow());
   }
 }

@@ -1,5 +1,17 @@
 package io.coppice.system;
 
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.AgentAbsent;
+import io.coppice.schemas.Topic;
+import java.util.ArrayList;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.protocol.log.RunRecords;
+import io.coppice.console.CommandRun;
+import io.coppice.testing.Await;
+import java.util.Optional;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -11,13 +23,12 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** North does not measure cholesterol, and writes 0. The operator starts from its file. */
+/** Three hospitals with 100 patients each. The operator starts from north's file, which has no sailors. */
 @Tag("modes")
 @Order(3)
 class StatisticsTest extends CoalitionStory {
 
-  private static final String HEAD = "patient_id,age,cholesterol,work,label";
-  private static final String QUESTION = "preprocesses your data in a new way";
+private static final String HEAD = "patient_id,age,cholesterol,work,label";
 
   private static List<String> patients(int site) {
     Random random = new Random(site);
@@ -28,92 +39,76 @@ class StatisticsTest extends CoalitionStory {
                     .formatted(
                         1000 * site + i,
                         (i < 20 * site + 20 ? 60 : 25) + random.nextInt(30),
-                        site == 0 ? 0 : (i < 20 * site + 20 ? 250 : 150) + random.nextInt(60),
-                        i == 7 ? "mayor" : i % 2 == 0 ? "clerk" : site == 2 ? "=sailor" : "nurse",
+                        (i < 20 * site + 20 ? 250 : 150) + random.nextInt(60),
+                        i == 7 ? "mayor" : i % 2 == 0 ? "clerk" : site == 2 ? "sailor" : "nurse",
                         i < 20 * site + 20 ? "ill" : "well"))
         .toList();
   }
 
-  private String train(String options) {
-    return start(options + " --rounds 1 --data " + operator.file("north.csv"));
-  }
+@Test void smallPartnersTrainAndARepeatNeedsTheirYes() throws Exception {
+write(operator.file("north.csv"), HEAD, patients(0));
+startHost();
+found(HEAD, StatisticsTest::patients, "north", "east", "west");
+String options = "--run heart-1 --rounds 6 --data " + operator.file("north.csv");
 
-  @Test
-  void allPartnersDecideAndOnlyLaterReadingsNeedAYes() throws Exception {
-    write(operator.file("north.csv"), HEAD, patients(0));
-    startHost();
-    found(HEAD, StatisticsTest::patients, "north", "east", "west");
-    Machine north = joins.keySet().iterator().next();
+assertThat(start(options)).containsPattern("noisy histograms are verified: about [23]\\d\\d people").contains("32 neurons per layer");
+awaitEnd("heart-1");
+awaitEnd("heart-1-statistics");
+assertThat(status("heart-1").get("score").asDouble()).isGreaterThan(0.9);
+assertThat(List.copyOf(joins.values()).getLast().output()).contains("does not know these categories of work", "sailor (49)");
+assertThat(start(options + " --if-absent")).contains("already exists with this definition");
+assertThat(attempt("run start --from heart-1-statistics").err()).contains("has no model");
 
-    assertThat(train("--run heart-1"))
-        .contains("300 rows of 3 agents", "other agents have values in them: cholesterol.");
-    awaitEnd("heart-1");
-    awaitEnd("heart-1-statistics");
-    assertThat(train("--run heart-1 --if-absent")).contains("already exists with this definition");
-    assertThat(north.run("statistics", "--command-config", "north/relay.properties"))
-        .containsPattern("ill +120 +0.4000")
-        .doesNotContain("mayor");
-    assertThat(north.file("heart-1-statistics.csv")).content().contains("work,'=sailor,50,");
+aRepeatNeedsOneYes();
+anUnderstatedSensitivityGetsNothing();
+aRefusalStopsTheStart(joins.keySet().iterator().next());
+}
 
-    newStatisticsAreNoModel();
-    newFiguresNeedAYes(north);
-    soDoOtherFigures();
-    oneOwnerCanRequireNoise(north);
-  }
+private void aRepeatNeedsOneYes() throws Exception {
+Machine.Command again = operator.type("coppice run start --run again --rounds 3 --data north.csv --pruning prunefl --set pruning.reconfigure-every=1 --set evaluation.every=1");
+for (Machine.Command join : joins.values()) {
+join.await("It counts the same people again");
+join.answer("yes");
+}
+again.succeed();
+awaitEnd("again");
+assertThat(status("again").get("density").asDouble()).isLessThan(1);
+}
 
-  private void newStatisticsAreNoModel() {
-    assertThat(operator.run("statistics", "study", "--data", "north.csv"))
-        .contains("300 rows", "not part of the statistics: patient_id");
-    assertThat(command("result --out", operator.file("result")))
-        .contains("Run heart-1 is verified");
-    assertThat(attempt("run start --from study").err()).contains("has no model");
-    assertThat(start("--from last")).contains("from run heart-1,").doesNotContain("statistics");
-    awaitEnd("heart-2");
-  }
+private void anUnderstatedSensitivityGetsNothing() throws InterruptedException {
+EventLog log = openLog();
+TrainingRun forged = log.find(Optional.of("heart-1-statistics")).orElseThrow().definition();
+forged.setRunId("forged");
+forged.getUpdates().setSensitivity(1.0);
+RunDefinition run = log.define(forged, _ -> List.of());
 
-  private void newFiguresNeedAYes(Machine north) throws IOException {
-    List<String> more = Stream.concat(patients(0).stream(), patients(3).stream()).toList();
-    write(north.file("patients.csv"), HEAD, more.subList(0, 110));
-    joins.get(north).await("uses 100 of your 110 samples");
-    assertThat(operator.run("statistics", "--data", "north.csv")).contains("300 rows");
+Await.until("all agents and keepers have refused", () -> refusals(log, run) == 6, () -> refusals(log, run) + " have");
+assertThat(log.state(run).agents()).isEmpty();
+assertThat(log.submissions(run, run.since())).isEmpty();
+for (String words : List.of("run status", "audit verify")) {
+CommandRun refused = attempt(words, "forged");
+assertThat(refused.exitCode()).isOne();
+assertThat(refused.toString()).contains("updates.sensitivity is 1.0");
+}
+assertThat(command("run list")).contains("refuse run forged");
+command("run finish forged");
+Await.until("the run has ended", () -> log.state(run).isOver(), () -> command("run list"));
+}
 
-    for (Machine hospital : joins.keySet()) {
-      assertThat(joins.get(hospital).output()).doesNotContain(QUESTION);
-      assertThat(homeOf(hospital).file("readings").toFile().listFiles())
-          .as("the consent to a preprocessing that the partner has recomputed from the statistics")
-          .anySatisfy(
-              file -> assertThat(file).content().containsPattern("derivedFrom.*-statistics"));
-    }
-    write(north.file("patients.csv"), HEAD, more); // just before the run
-    assertThat(train("--run grown")).contains("400 rows");
-    for (Machine.Command join : joins.values()) {
-      join.await("Run grown " + QUESTION);
-      join.answer("yes");
-    }
-    awaitEnd("grown");
-  }
+private static long refusals(EventLog log, RunDefinition run) {
+RunRecords records = new RunRecords(log.serdes(), run, _ -> {});
+List<MetricEntry> metrics = new ArrayList<>();
+log.read(run, Topic.METRICS, run.since(), entry -> records.metric(entry).ifPresent(metrics::add));
+return metrics.stream().filter(metric -> metric.getEvent() instanceof AgentAbsent absent && absent.getReason() == AbsenceReason.DEFINITION).count();
+}
 
-  /** The operator runs honest statistics, and then defines something else. */
-  private void soDoOtherFigures() throws IOException {
-    train("--run crafted --set data.classes=[ill,well,rare]");
-    for (Machine.Command join : joins.values()) {
-      join.await("Run crafted " + QUESTION);
-      join.answer("no");
-    }
-    command("run finish crafted");
-  }
+private void aRefusalStopsTheStart(Machine north) throws Exception {
+north.run("join", "--noise", "required");
+Machine.Command plain = operator.type("coppice run start --run plain --epsilon none --data north.csv");
+joins.get(north).await("You require differential privacy");
+joins.get(north).answer("no");
 
-  private void oneOwnerCanRequireNoise(Machine north) throws Exception {
-    north.run("join", "--noise", "required");
-    Machine.Command exact =
-        operator.type("coppice run start --run exact --epsilon none --data north.csv");
-    joins.get(north).await("You require differential privacy");
-    joins.get(north).answer("no");
-    assertThat(exact.succeed())
-        .containsPattern(absent("north-agent", "the owner's privacy terms"))
-        .contains("from --data alone");
-    awaitStatus("exact-statistics", "is finished");
-    assertThat(command("run status exact-statistics")).contains("0 of 3 are done");
-    assertThat(train("--run noisy --epsilon 8")).contains("The noisy histograms are verified");
-  }
+plain.await("No training was started");
+awaitStatus("plain-statistics", "is finished");
+}
 }

@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
@@ -159,7 +160,7 @@ abstract class TestCluster implements AutoCloseable {
   abstract String lastWords();
 
   TrainingPlan define(TrainingRun run) throws InterruptedException {
-    return kafka().define(run);
+    return TrainingPlans.define(kafka(), run);
   }
 
   /** The committed records of a run, as far as they have been read. */

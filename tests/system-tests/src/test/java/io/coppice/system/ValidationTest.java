@@ -44,7 +44,7 @@ class ValidationTest extends CoalitionStory {
     found(HEAD, site -> patients(site, isNumber, false), "north", "east", "west");
     Machine north = List.copyOf(joins.keySet()).getFirst();
     Machine west = List.copyOf(joins.keySet()).getLast();
-    start("--run month-1 --rounds 6 --set pruning.width=32 --data " + operator.file("test.csv"));
+    start("--run month-1 --rounds 6 --set model.width=32 --data " + operator.file("test.csv"));
     awaitEnd("month-1");
     Files.delete(operator.file("test.csv"));
 

@@ -163,7 +163,7 @@ class VerifierMutantsTest {
     replace(log, record, inserted);
     Verification verification;
     try {
-      if (TrainingPlans.find(log, Optional.of(run.id())).isEmpty()) {
+      if (log.find(Optional.of(run.id())).isEmpty()) {
         return true; // the run no longer exists
       }
       verification = log.verify(sealed);

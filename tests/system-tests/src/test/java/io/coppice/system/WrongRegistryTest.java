@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -241,7 +242,7 @@ class WrongRegistryTest {
   }
 
   private void define(String registry, String runId) throws InterruptedException {
-    EventLog.of(with(registry)).define(Definitions.run(runId).build());
+    TrainingPlans.define(EventLog.of(with(registry)), Definitions.run(runId).build());
   }
 
   private ClusterConfig with(String registry) {

@@ -164,7 +164,7 @@ class DefinitionsTest {
       Map<String, Purpose> purposes =
           Map.of("demo", Purpose.EXPERIMENT, "compare", Purpose.COMPARISON, "check", Purpose.CHECK);
       LocalData local = local(data, who[1], given, purposes.get(who[0]));
-      local.statistics().ifPresent(runs::add);
+      local.plan().statistics().ifPresent(runs::add);
       runs.add(local.plan().definition());
       return local.facts();
     }
@@ -434,7 +434,8 @@ class DefinitionsTest {
   }
 
   private static TableHistograms.Result histograms(Dataset own, int partners) {
-    return new TableHistograms.Result(own.proposal(), (long) partners * own.size(), 2, List.of());
+    long rows = (long) partners * own.size();
+return new TableHistograms.Result(own.proposal(), rows, rows, 2, List.of());
   }
 
   private static Map<String, NoiseTerms> terms(NoiseTerms.Need need) {
@@ -463,15 +464,7 @@ class DefinitionsTest {
       Dataset own = DataDefaults.shaped(Datasets.open(data, Split.TRAIN).labelled(), given);
       facts = facts.with(new Facts.Data(own, own.spec()));
       RunPlanner.plan(given, facts).statistics().ifPresent(runs::add);
-      for (TrainingRun asked : runs) {
-        facts =
-            facts.with(
-                RunDefinition.hasDifferentialPrivacy(asked)
-                    ? new Facts.Sums.Noisy(histograms(own, partners))
-                    : new Facts.Sums.Exact(
-                        new StatisticsQuery(LogData.read(asked))
-                            .ask(Collections.nCopies(partners, own), true)));
-      }
+      if (!runs.isEmpty()) { facts = facts.with(histograms(own, partners)); }
     }
     runs.add(RunPlanner.plan(given, facts).definition());
     return facts;

@@ -1,5 +1,6 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,7 +37,7 @@ class OtherToolsTest {
     Path bundle = Repository.file("core/audit/src/test/resources/bundles/iterative");
     List<String> expected = new ArrayList<>();
     try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
-      TrainingPlan run = evidence.find(Optional.empty()).orElseThrow();
+      TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
       evidence.forEach(
           run,
           Topic.ROUNDS,

@@ -1,5 +1,6 @@
 package io.coppice.audit.records;
 
+import io.coppice.protocol.RunDefinition;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.protocol.log.EvidenceSource;
@@ -152,15 +153,15 @@ public final class MemoryEvidence implements EvidenceSource {
   }
 
   public Verification verify(RunVerifier.Options options) throws InterruptedException {
-    return new RunVerifier(this, runs().getFirst(), options, verdict -> {}).verify();
+    return new RunVerifier(this, (TrainingPlan) runs().getFirst(), options, verdict -> {}).verify();
   }
 
   @Override
-  public List<TrainingPlan> runs() {
+  public List<RunDefinition> runs() {
     return all(Topic.RUNS).stream()
         .flatMap(record -> definition(record).stream())
         .sorted(Comparator.comparingLong(TrainingPlan::since))
-        .toList();
+        .map(RunDefinition.class::cast).toList();
   }
 
   private static Optional<TrainingPlan> definition(LogRecord record) {
@@ -179,12 +180,12 @@ public final class MemoryEvidence implements EvidenceSource {
   }
 
   @Override
-  public RecordCursor read(TrainingPlan of, Topic topic, int partition) {
+  public RecordCursor read(RunDefinition of, Topic topic, int partition) {
     return readFrom(of, topic, partition, 0);
   }
 
   @Override
-  public RecordCursor readFrom(TrainingPlan of, Topic topic, int partition, long offset) {
+  public RecordCursor readFrom(RunDefinition of, Topic topic, int partition, long offset) {
     Iterator<LogRecord> records =
         in(topic, partition).tailMap(offset, true).values().stream()
             .filter(record -> LogKeys.isOfRun(record.key(), of.id()))

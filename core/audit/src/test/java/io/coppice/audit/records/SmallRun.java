@@ -50,7 +50,7 @@ public final class SmallRun {
   /** Defines a run. */
   public static SmallRun define(MemoryEvidence log, TrainingRun definition) {
     log.add(Topic.RUNS, 0, definition.getRunId(), definition);
-    return new SmallRun(log, TrainingPlan.of(definition, TrainingPlans.all(log).getLast().since()));
+    return new SmallRun(log, TrainingPlan.of(definition, log.runs().getLast().since()));
   }
 
   public TrainingPlan run() {

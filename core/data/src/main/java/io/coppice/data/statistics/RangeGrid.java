@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
  * The range may be far too wide, and the values may have a long tail. So cells have equal widths,
  * but shrink geometrically towards 0. Most of them then hold nothing but noise. A scan statistic
  * finds the intervals with people, and a monotone fit of the cumulative counts smooths them.
- * A range from one site may also be too narrow, so ever wider cells follow on both sides.
+ * A range from one site may also be too narrow, so ever wider cells may follow on both sides.
  *
  * Partners repeat all this to check a definition, so no constant may change.
  */
@@ -62,8 +62,9 @@ final class RangeGrid {
 
   /**
    * @param scale turns a number of the range into the unit of the counted values; ascending
+* @param clips whether values outside the range count as its ends
    */
-  RangeGrid(double low, double high, DoubleUnaryOperator scale) {
+  RangeGrid(double low, double high, DoubleUnaryOperator scale, boolean clips) {
     double least = (high - low) / MAX_STEPS;
     double power = StrictMath.pow(10, Math.floor(StrictMath.log10(least)));
     double step =
@@ -78,7 +79,7 @@ final class RangeGrid {
     DoubleStream fine =
         NEAR_ZERO.stream().flatMapToDouble(part -> DoubleStream.of(-part * step, part * step));
 
-    double width = high - low;
+    double width = clips ? 0 : high - low;
     DoubleStream inside = DoubleStream.concat(even, fine).filter(edge -> edge > low && edge < high);
     DoubleStream outside =
         OUTER.stream()
@@ -177,11 +178,11 @@ final class RangeGrid {
       int bestTo = 0;
       for (int from = 0; from < length(); from++) {
         double sum = 0;
-        for (int to = from + 1; to <= length() && !found.get(to - 1); to++) {
+        for (int to = from + 1; to <= length() && !found.get(to - 1) && isOutside(to - 1) == isOutside(from); to++) {
           sum += counts[to - 1];
           double score = sum / Math.sqrt(to - from);
-          boolean isBeside =
-              to - from <= SHORT && (found.get(to) || (from > 0 && found.get(from - 1)));
+          // Far outside, a false count would ruin the deviation.
+boolean isBeside = !isOutside(from) && to - from <= SHORT && (found.get(to) || (from > 0 && found.get(from - 1)));
           if (score > best
               && score > spread * (found.isEmpty() ? FIRST : isBeside ? BESIDE : APART)) {
             best = score;
@@ -191,10 +192,7 @@ final class RangeGrid {
         }
       }
       if (best == 0) {
-        // Far outside, a false count would ruin the deviation.
-        IntStream.range(0, length())
-            .filter(cell -> isOutside(cell) && counts[cell] < APART * spread)
-            .forEach(found::clear);
+        
         return found;
       }
       found.set(bestFrom, bestTo);

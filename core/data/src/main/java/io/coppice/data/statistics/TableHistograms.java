@@ -92,7 +92,9 @@ public final class TableHistograms {
   public TableHistograms(DataSpec asked, boolean trainsWithNoise) {
     this.asked = asked;
     this.trainsWithNoise = trainsWithNoise;
-    List<Feature> unscaled = new ArrayList<>();
+    // With noise, a stated range is a limit on purpose. Any other may just be that of one site.
+boolean clips = trainsWithNoise && asked.columns().stream().anyMatch(column -> column instanceof Feature.Number number && !number.range().isEmpty());
+List<Feature> unscaled = new ArrayList<>();
     int input = 0;
     int first = 0;
     for (Feature column : asked.columns()) {
@@ -102,7 +104,7 @@ public final class TableHistograms {
             new Cells(
                 input,
                 first,
-                new RangeGrid(knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity())));
+                new RangeGrid(knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity(), clips && !number.range().isEmpty())));
         first += columns.getLast().length();
         unscaled.add(
             new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING))
@@ -114,15 +116,15 @@ public final class TableHistograms {
     }
     this.raw = asked.withColumns(unscaled);
     this.peopleAt = first + (trainsWithNoise ? 0 : SIZES);
-    this.target = new Cells(0, peopleAt + 1, rangeOf(asked.target().orElse(Target.ofRange(0, 1))));
+    this.target = new Cells(0, peopleAt + 1, rangeOf(asked.target().orElse(Target.ofRange(0, 1)), clips));
   }
 
   /** Undoes {@link Target#ofRange}. */
-  private static RangeGrid rangeOf(Target target) {
+  private static RangeGrid rangeOf(Target target, boolean clips) {
     return new RangeGrid(
         target.mean() - 2 * target.deviation(),
         target.mean() + 2 * target.deviation(),
-        number -> (number - target.mean()) / target.deviation());
+        number -> (number - target.mean()) / target.deviation(), clips);
   }
 
   /** The number of values in the sum. */

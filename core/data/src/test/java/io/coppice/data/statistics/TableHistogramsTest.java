@@ -1,5 +1,7 @@
 package io.coppice.data.statistics;
 
+import io.coppice.common.Diagnostic;
+import io.coppice.data.table.schema.SchemaInference;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -28,6 +30,7 @@ class TableHistogramsTest {
   private static final List<String> WILD = List.of("", "0", "-0.0", "1e30", "-1e30", "1e-40");
 
   @TempDir private Path directory;
+private boolean trainsWithNoise = true;
 
   private Dataset table(String name, int rows, IntFunction<String> row) throws IOException {
     Stream<String> lines = IntStream.range(0, rows).mapToObj(row);
@@ -43,7 +46,7 @@ class TableHistogramsTest {
             "operator",
             200,
             i -> "P%d,%s,%s,%s".formatted(i, 20 + i / 10.0, i % 47 / 4.0, label.apply(i)));
-    return new TableHistograms(TableHistograms.question(own, own.spec()));
+    return new TableHistograms(SchemaInference.schemaOf(own, own.spec()).withLinearInputs(), trainsWithNoise);
   }
 
   private static long[] sum(TableHistograms histograms, Dataset table) {
@@ -62,6 +65,7 @@ class TableHistogramsTest {
   @Tag("slow")
   void onePersonChangesTheSumByAtMostTheSensitivity(int seed) throws IOException {
     Random random = new Random(seed);
+trainsWithNoise = seed > 3;
     IntFunction<Object> label = i -> seed % 2 == 1 ? i * 1.01 : i % 2 == 0 ? "ill" : "well";
     IntFunction<Object> cell = i -> i < WILD.size() ? WILD.get(i) : random.nextDouble(60);
     TableHistograms histograms = histograms(label);
@@ -113,10 +117,10 @@ class TableHistogramsTest {
     DataSpec spec = found.proposal().spec();
     assertThat(found.people()).isCloseTo(5000, within(40L));
     assertThat(spec.shares().getFirst()).isCloseTo(0.104, within(0.01));
-    assertThat(found.proposal().notes()).singleElement().asString().contains("--data lacks");
+    assertThat(found.proposal().notes()).map(Diagnostic::code).containsExactlyInAnyOrder("outside-schema", "unknown-classes");
     Feature.Number age = (Feature.Number) spec.columns().getFirst();
     assertThat(age.mean()).isCloseTo(55, within(3.0));
-    assertThat(age.ramps().orElseThrow().knots().getLast()).isBetween(80.0, 100.0);
+    assertThat(age.ramps().orElseThrow().knots().getLast()).isBetween(80.0, 110.0);
   }
 
   /** No cell of the tail has five times the noise, which a cell would need alone. */
@@ -137,7 +141,7 @@ class TableHistogramsTest {
     Feature.Number age =
         (Feature.Number)
             histograms
-                .read(sum, 45.0 * TableHistograms.PERSON, 1)
+                .read(sum, 35.0 * TableHistograms.PERSON, 1)
                 .proposal()
                 .spec()
                 .columns()
@@ -146,4 +150,33 @@ class TableHistogramsTest {
     assertThat(age.deviation()).as("6 without the tail").isBetween(15.0, 25.0);
     assertThat(age.ramps().orElseThrow().linear()).isTrue();
   }
+
+@Test
+void aTrainingWithoutNoiseLearnsTheNumberOfRows() throws IOException {
+trainsWithNoise = false;
+TableHistograms histograms = histograms(i -> i % 2);
+Dataset visits = table("visits", 3300, i -> "P%d,%d.5,1.5,%d".formatted(i / 11, 20 + i % 19, i % 2));
+
+TableHistograms.Result found = histograms.read(sum(histograms, visits), 3.0 * TableHistograms.PERSON, 1);
+
+assertThat(List.of(found.people(), found.rows())).containsExactly(300L, 3300L);
+}
+
+/** Counting windows would let one row shift all later ones. */
+@Test
+void eachRowOfOverlappingWindowsCountsOnce() throws IOException {
+trainsWithNoise = false;
+TableHistograms histograms = histograms(i -> i % 2);
+Files.writeString(directory.resolve("data.yaml"), "window: 8\nstride: 3\nignore: [patient]");
+Dataset series = table("series", 201, i -> ",%d.5,%d.5,%d".formatted(20 + i % 19, i % 7, i / 20 % 2));
+
+assertThat(histograms.read(sum(histograms, series), 0, 0).rows()).isEqualTo(201);
+}
+
+@Test
+void wholeNumbersGetOneKnotEach() throws IOException {
+Dataset all = table("all", 4000, i -> "P%d,%d.5,%d,%d".formatted(i, i % 50, i % 5, i % 2));
+Feature.Number dose = (Feature.Number) ExactHistograms.of(SchemaInference.schemaOf(all, all.spec()), all).columns().getLast();
+assertThat(dose.ramps().orElseThrow().knots()).startsWith(0.0, 1.0, 2.0, 3.0, 4.0);
+}
 }

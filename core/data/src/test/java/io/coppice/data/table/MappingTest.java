@@ -116,8 +116,7 @@ class MappingTest {
     assertThat(inputs(mapped.preprocessPrivately(run, input()))).isEqualTo(expected);
     assertThat(inputs(mapped.preprocessByRecord(run, input()))).isEqualTo(expected);
     assertThat(new ExpectedSchema(mapped).differences(run, true)).isEmpty();
-    assertThat(ValueGroup.of(mapped, run, true))
-        .isEqualTo(ValueGroup.of(read(text -> text, ""), run, true));
+    
   }
 
   @Test
@@ -147,20 +146,11 @@ class MappingTest {
     assertThat(new ExpectedSchema(data).shown()).containsEntry("missing", List.of("crp"));
   }
 
-  @Test
-  void statisticsGoWithoutWordsUnlessAnotherTitleIsLikely() throws IOException {
-    new ExpectedSchema(read(text -> text.replaceAll(",(sex|f|m),", ","), ""))
-        .checkTitlesOfStatistics(run);
-    ExpectedSchema other = new ExpectedSchema(read(text -> text.replace("sex", "gender"), ""));
-    assertThatThrownBy(() -> other.checkTitlesOfStatistics(run))
-        .hasMessageContaining("'columns: {gender: sex}'");
-  }
 
   @Test
-  void statisticsNeedOneKnownClass() throws IOException {
+  void anOwnerIsToldOfClassesThatTheSchemaLacks() throws IOException {
     UnaryOperator<String> export = text -> text.replace("ill", "1").replace("well", "0");
-    assertThatThrownBy(() -> new ExpectedSchema(read(export, "")).checkTitlesOfStatistics(run))
-        .hasMessageContaining("'classes: {0: well, 1: ill}'");
+    assertThat(MappingAdvice.onUnknownClasses(read(export, ""), run).orElseThrow()).contains("'classes: {0: well, 1: ill}'");
     assertThat(
             MappingAdvice.onUnknownClasses(read(export, "classes: {0: well}"), run).orElseThrow())
         .contains("'classes: {1: CLASS}'");

@@ -98,7 +98,7 @@ class ArchitectureTest {
   void unknownNetworkNamesTheKnownOnes() {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
-            "There is no network \"resnet\"; choose from conv2, conv4, elastic, lenet5, logistic,"
+            "There is no network \"resnet\"; choose from conv2, conv4, lenet5, logistic,"
                 + " mlp, resnet18, shallow, tabular, tiny, vgg11.");
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.learning.training;
 
+import java.util.BitSet;
+import io.coppice.pruning.Units;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -98,7 +100,10 @@ class ClippedGradientSumTest {
     Architecture network = new Architecture("tabular", 3, 1, 1, 2);
     Dataset data =
         Dataset.ofFloats(new Dataset.Shape(3, 1, 1, 2), new float[][] {{1, -2, 3}}, new int[] {1});
-    Mask mask = UnitMasks.ofWidth(network.stack(), 16);
+    Units units = Units.of(network.stack());
+BitSet active = units.all();
+units.groups().forEach(group -> Arrays.stream(group.units()).skip(16).forEach(active::clear));
+Mask mask = new UnitMasks(units, network.layout()).mask(active);
     float[] model = InitialParameters.of(network, 1);
     // Importance needs all units, so this trainer cuts none.
     float[] step =

@@ -1,5 +1,6 @@
 package io.coppice.protocol.privacy;
 
+import io.coppice.run.TestRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -227,8 +228,7 @@ class GaussianAccountantTest {
           new ModelDefinition(
               List.of(), null, new EarlierRound(from, 0, ByteBuffer.allocate(32)), true));
     }
-    return new TrainingPlan(
-        named.build(), 0, new AtomicReference<>(), new AtomicReference<>(), run.layout());
+    return TestRecords.withLayout(named.build(), run.layout());
   }
 
   @Test

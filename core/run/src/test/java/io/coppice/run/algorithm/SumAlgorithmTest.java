@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm;
 
+import io.coppice.run.TestRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -76,12 +77,7 @@ class SumAlgorithmTest {
   private final TwoRounds algorithm = new TwoRounds();
   private final TrainingRun definition = Definitions.run("sums").setRounds(2).build();
   private final TrainingPlan run =
-      new TrainingPlan(
-          definition,
-          0,
-          new AtomicReference<>(),
-          new AtomicReference<>(),
-          algorithm.layout(definition));
+      TestRecords.withLayout(definition, algorithm.layout(definition));
 
   private RunModel after(long[]... totals) {
     Mask mask = Mask.full(run.layout());

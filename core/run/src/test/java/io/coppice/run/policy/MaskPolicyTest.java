@@ -32,8 +32,7 @@ class MaskPolicyTest {
             "random-sparse", // the example of docs/policies.md
             "snip",
             "surgeon",
-            "units",
-            "width");
+            "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
         .hasMessageStartingWith("There is no pruning policy 'magic'; choose from iterative, ");
   }

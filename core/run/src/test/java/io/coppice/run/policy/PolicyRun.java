@@ -1,5 +1,6 @@
 package io.coppice.run.policy;
 
+import io.coppice.run.TestRecords;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.pruning.CostModel;
@@ -57,8 +58,7 @@ final class PolicyRun {
   }
 
   static TrainingPlan of(TrainingRun run, ParameterLayout layout) {
-    return new TrainingPlan(
-        run, 0, TrainingPlan.of(run, 0).network(), new AtomicReference<>(), layout);
+    return TestRecords.withLayout(run, layout);
   }
 
   static ParameterLayout layout(int... weights) {

@@ -1,5 +1,6 @@
 package io.coppice.page.live;
 
+import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -105,7 +106,7 @@ class HostileRecordsTest {
     for (int i = 0; i < MUTANTS; i++) {
       Mutant mutant = mutator.mutate(genuine.get(i % 2), Kind.FIELD);
       RunRecords.definition(entry(mutant.raw()), serdes, 1, _ -> {})
-          .ifPresent(defined -> show(defined, List.of(), mutant.change()));
+          .flatMap(TrainingPlans::of).ifPresent(defined -> show(defined, List.of(), mutant.change()));
     }
 
     assertThat(failures).isEmpty();

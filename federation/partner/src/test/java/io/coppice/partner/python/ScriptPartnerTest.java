@@ -37,12 +37,12 @@ class ScriptPartnerTest {
     TrainingRun run =
         Definitions.run("own").setModel(ImportedNetwork.toLog(layout, new float[1])).build();
     run.getEvaluation().setMode(EvaluationMode.FEDERATED);
+run.getCost().setComputationSecondsPerWeight(List.of());
 
     assertThatThrownBy(
             () ->
                 ScriptEvaluator.check(
-                    new TrainingPlan(
-                        run, 0, new AtomicReference<>(), new AtomicReference<>(), layout)))
+                    TrainingPlan.of(run, 0)))
         .hasMessageContaining("evaluation.mode=central");
   }
 }

@@ -225,8 +225,9 @@ class TrainerWorkTest {
   }
 
   private float[] work(TrainingRun definition, Trainer own, int round) {
-    TrainingPlan run =
-        new TrainingPlan(definition, 0, new AtomicReference<>(), new AtomicReference<>(), LAYOUT);
+    definition.setModel(ImportedNetwork.toLog(LAYOUT, new float[3]));
+definition.getCost().setComputationSecondsPerWeight(List.of(1.0));
+TrainingPlan run = TrainingPlan.of(definition, 0);
     TrainerSamples samples =
         new TrainerSamples(
             run, own, home(), new ConsentPolicy(home()), note -> said.add(note.toString()));

@@ -1,5 +1,6 @@
 package io.coppice.data.table.checks;
 
+import io.coppice.data.statistics.ExactHistograms;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
@@ -49,7 +50,7 @@ class SamplingRateTest {
   void aRunRemembersTheIntervalFromRowsStatisticsAndSchema() throws IOException {
     Dataset data = recorded(row -> 10L * row + (row > 55 ? 60_000 : 0)); // with a pause
     DataSpec counted =
-        StatisticsQuery.of(data, data.spec()).ask(List.of(data), false).proposal().spec();
+        ExactHistograms.of(SchemaInference.schemaOf(data, data.spec()), data);
     Path schema =
         Files.writeString(
             directory.resolve("schema.yaml"), new SchemaInference(data).missingLines());

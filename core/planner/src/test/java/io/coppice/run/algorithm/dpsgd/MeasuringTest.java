@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.schemas.RoundValidated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -125,14 +126,14 @@ class MeasuringTest {
     return model;
   }
 
-  private NoisyScore score(float[] model, Dataset table) {
+  private RoundValidated score(float[] model, Dataset table) {
     return score(update(run.lastRound(), model, prepared(table)));
   }
 
-  private NoisyScore score(float[] update) {
+  private RoundValidated score(float[] update) {
     NoisyValidation validation = new NoisyValidation(run);
     IntStream.range(0, 5).forEach(_ -> validation.add(new Measurement(noisy(update).floats())));
-    return validation.score().orElseThrow();
+    return validation.score(0).orElseThrow();
   }
 
   /**
@@ -266,7 +267,7 @@ class MeasuringTest {
               return x + "," + (i % 3 == 0 ? factor * x + shift : x);
             });
 
-    assertThat(score(new float[] {0.5f, 0, 0, -0.5f}, table).error()).isBetween(least, most);
+    assertThat(score(new float[] {0.5f, 0, 0, -0.5f}, table).getError()).isBetween(least, most);
   }
 
   /** The amounts are log-normal, with a mean that grows with x. No noise is added. */
@@ -301,12 +302,12 @@ class MeasuringTest {
     float[] update =
         update(run.lastRound(), new float[] {30, 0, 0, 0, 0, 0, 0, 0}, prepared(table));
 
-    List<NoisyScore> scores = Stream.generate(() -> score(update)).limit(200).toList();
+    List<RoundValidated> scores = Stream.generate(() -> score(update)).limit(200).toList();
 
-    double mean = scores.stream().mapToDouble(NoisyScore::error).average().orElseThrow();
+    double mean = scores.stream().mapToDouble(RoundValidated::getError).average().orElseThrow();
     assertThat(mean).isCloseTo(0.8, within(0.2));
     assertThat(scores)
-        .filteredOn(one -> Math.abs(one.error() - mean) > one.standardError())
+        .filteredOn(one -> Math.abs(one.getError() - mean) > one.getStandardError())
         .hasSizeBetween(5, 64);
   }
 
@@ -316,7 +317,7 @@ class MeasuringTest {
 
     assertThat(Stream.generate(() -> score(new float[Measurement.VALUES])).limit(200))
         .noneMatch(
-            one -> new ValidationScore(0, one.error(), one.standardError(), 1).isConclusive());
+            one -> new ValidationScore(0, one.getError(), one.getStandardError(), 1).isConclusive());
   }
 
   private TrainingPlan next(Overrides given) {
