@@ -23,8 +23,8 @@ import org.apache.kafka.streams.StreamsConfig;
  *
  * @param stateDirectory directory of the state stores. It makes restarts quick; if it is lost, the
  *     state is restored from the log
- * @param commitInterval time between two commits, at least 1 ms. What others wait for is committed
- *     at once
+ * @param commitInterval time between two commits, at least 1 ms. Output that agents or other tasks
+ *     wait for is committed at once
  * @param standbyReplicas ready copies of the state on other instances
  * @param instanceId name of this instance for static membership, so that a quick restart moves no
  *     work; empty for dynamic membership
@@ -52,8 +52,8 @@ public record AggregatorConfig(
   /**
    * Takes the settings from the cluster's client properties, by the keys of Kafka Streams.
    *
-   * @param stateDirectory counts unless they have {@code state.dir}
-   * @param instanceId counts unless they have {@code group.instance.id}
+   * @param stateDirectory used unless the properties set {@code state.dir}
+   * @param instanceId used unless the properties set {@code group.instance.id}
    * @throws IllegalArgumentException if a number is malformed or out of range
    */
   public static AggregatorConfig of(

@@ -53,7 +53,10 @@ public final class AggregatorService implements Service {
    */
   private static final int BUFFERED_RECORDS = 16;
 
-  /** Checks are small and many. For large records, the bytes of a fetch are the limit. */
+  /**
+   * High, because the records in {@code checks} are small and many. For large records, the bytes of
+   * a fetch are the limit.
+   */
   private static final int MAX_POLL_RECORDS = 512;
 
   /** Limits the bytes per partition on the heap. A larger record is still fetched (KIP-74). */
@@ -61,7 +64,10 @@ public final class AggregatorService implements Service {
 
   private static final int FETCH_BYTES = 8 << 20;
 
-  /** The coordinator changes an entry several times per update. Only the last value is written. */
+  /**
+   * Size of the state stores' cache. The coordinator changes an entry several times per update, and
+   * only the last value is written.
+   */
   private static final long CACHE_BYTES = 4 << 20;
 
   /** With Kafka's default of 45 s, a dead instance would stop its runs for that long. */
@@ -73,13 +79,19 @@ public final class AggregatorService implements Service {
    */
   private static final long QUICK_RESTORE_RECORDS = 1_000_000;
 
-  /** It restores larger tasks in the background first. Kafka allows no shorter interval. */
+  /**
+   * How often Streams checks whether a new instance has restored a large task in the background.
+   * Kafka allows no shorter interval.
+   */
   private static final Duration WARM_UP_PROBE = Duration.ofMinutes(1);
 
   /** How often the health check asks the brokers, and how long they may take to answer. */
   private static final Duration PROBE_INTERVAL = Duration.ofSeconds(15);
 
-  /** Brokers abort a transaction sooner, unless its writer has asked for more than the default. */
+  /**
+   * A transaction that stays open longer counts as a fault. Brokers abort it sooner, unless its
+   * writer has raised the default timeout.
+   */
   private static final Duration MAX_OPEN_TRANSACTION = Duration.ofSeconds(75);
 
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
@@ -93,13 +105,13 @@ public final class AggregatorService implements Service {
 
   private final BrokerProbe probe;
 
-  /** Null unless they are shown. */
+  /** Null until {@link #showClients} is called. */
   private KafkaStreamsMetrics clientMetrics;
 
   private final GroupMembershipOperation whenClosed;
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
 
-  /** Whether it has ever had its share of the work, with its state restored. */
+  /** Whether this instance has ever had its share of the work, with its state restored. */
   private volatile boolean hasRun;
 
   /**
@@ -180,17 +192,18 @@ public final class AggregatorService implements Service {
   }
 
   /**
-   * No key has a prefix such as {@code consumer.}, because it would beat a user's key without one.
+   * Returns our defaults for Kafka Streams. No key has a prefix such as {@code consumer.}, because
+   * that would override the user's unprefixed key.
    */
   private static Properties defaults(AggregatorConfig config) {
     Properties settings = new Properties();
-    if (config.standbyReplicas() == 0) { // otherwise a ready copy should be preferred
+    if (config.standbyReplicas() == 0) { // otherwise Streams should prefer a standby replica
       settings.put(StreamsConfig.ACCEPTABLE_RECOVERY_LAG_CONFIG, QUICK_RESTORE_RECORDS);
     }
     settings.put(StreamsConfig.MAX_WARMUP_REPLICAS_CONFIG, Integer.MAX_VALUE);
     settings.put(StreamsConfig.PROBING_REBALANCE_INTERVAL_MS_CONFIG, WARM_UP_PROBE.toMillis());
     if (!config.cluster().clientProperties().containsKey("cache.max.bytes.buffering")) {
-      settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, CACHE_BYTES); // its newer name
+      settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, CACHE_BYTES); // the newer key
     }
     settings.put(StreamsConfig.ROCKSDB_CONFIG_SETTER_CLASS_CONFIG, SmallRocksDb.class);
     settings.put(StreamsConfig.BUFFERED_RECORDS_PER_PARTITION_CONFIG, BUFFERED_RECORDS);
@@ -202,7 +215,7 @@ public final class AggregatorService implements Service {
     // A broker that still ends the last transaction refuses the first batch of the next one.
     // Batches sent after it would be out of order, and the broker logs a stack trace for each.
     settings.put(ProducerConfig.MAX_IN_FLIGHT_REQUESTS_PER_CONNECTION, 1);
-    if (config.instanceId().isEmpty()) { // a named one keeps Kafka's longer timeout, for a restart
+    if (config.instanceId().isEmpty()) { // static members keep the default, to allow a restart
       settings.put(
           ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, Math.toIntExact(SESSION_TIMEOUT.toMillis()));
     }
@@ -227,9 +240,9 @@ public final class AggregatorService implements Service {
   }
 
   /**
-   * Is alive until the instance fails for good or is closed. It is ready once it has restored its
-   * share of the work, unless it has a fault or the brokers have been silent for 15 s. Never waits
-   * for them.
+   * Reports the health without waiting for the brokers. The instance is alive until it fails for
+   * good or is closed. It is ready once its tasks are restored, unless it has a fault or the
+   * brokers are silent for 15 s.
    */
   @Override
   public Health health() {
@@ -302,7 +315,8 @@ public final class AggregatorService implements Service {
   }
 
   /**
-   * The producer throws this for errors that it does not know: "Unhandled error in EndTxnResponse".
+   * Whether an error is a plain {@code KafkaException} without a cause. The producer throws one for
+   * unknown errors, such as "Unhandled error in EndTxnResponse".
    */
   private static boolean isUnclassified(Throwable error) {
     return error.getClass() == KafkaException.class && error.getCause() == null;

@@ -35,7 +35,9 @@ final class BrokerProbe {
   private final Duration maxOpen;
   private final Map<TopicPartition, Open> open = new HashMap<>();
 
-  /** The last question; null before the first. Its answer has the offsets of open transactions. */
+  /**
+   * The last request to the brokers for the offsets of open transactions; null before the first.
+   */
   private CompletableFuture<Map<TopicPartition, Long>> question;
 
   private long askedAt;
@@ -71,7 +73,10 @@ final class BrokerProbe {
         : stalls;
   }
 
-  /** The ends come first, so that a record written between the two requests is no transaction. */
+  /**
+   * Asks for the offset of the oldest open transaction in each input. End offsets are read before
+   * stable offsets, so that a record written in between does not look uncommitted.
+   */
   private CompletableFuture<Map<TopicPartition, Long>> ask() {
     return ends(IsolationLevel.READ_UNCOMMITTED)
         .thenCompose(

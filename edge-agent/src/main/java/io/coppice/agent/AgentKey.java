@@ -42,7 +42,7 @@ public record AgentKey(KeyPair pair, Optional<Path> file) {
     return PublicKeys.fingerprint(pair.getPublic());
   }
 
-  /** Where it is, for messages. */
+  /** Describes where the key is kept, for messages. */
   String place() {
     return file.map(path -> "the key in " + path).orElse("a key in memory");
   }

@@ -67,7 +67,10 @@ public final class AgentMetrics {
     meters.set("coppice.agent.round.submitted", "Last round that it submitted for", round);
   }
 
-  /** Not for private runs: both tell something about the agent's data. */
+  /**
+   * Records a round's training time and loss. Do not call it in private runs, because both reveal
+   * something about the agent's data.
+   */
   void trained(double seconds, double loss) {
     meters.set("coppice.agent.train.loss", "Mean loss of its last round", loss);
     meters

@@ -150,7 +150,11 @@ public final class AgentProgram extends Program {
         isCareful && definition.isEmpty() ? Optional.of(runs) : Optional.empty());
   }
 
-  /** An agent that accepts open runs may lack a writable disk. */
+  /**
+   * Creates the directory in which the agent remembers consent and data. Returns empty if the
+   * default directory is not writable and the agent accepts open runs. Any other unwritable
+   * directory is an error.
+   */
   private Optional<PartnerHome> home(String name, Path keyFile, Path spent, Terms terms) {
     Path defaultDirectory =
         slot.map(taken -> taken.directory().resolve("memory"))
@@ -221,7 +225,10 @@ public final class AgentProgram extends Program {
     return RollbackDetector.guard(agent, identity.consent(), log);
   }
 
-  /** Joins the runs that came while the export was unusable. */
+  /**
+   * Reads the data files again while they are unusable. Once they have changed, the agent
+   * reconsiders its refused and waiting runs.
+   */
   private void awaitUsable(LocalDataSource files, AgentService agent) {
     if (files.usable().isEmpty()) {
       files.refresh();

@@ -60,7 +60,9 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
     return phase() == EdgeAgent.Phase.REFUSED;
   }
 
-  /** Empty until the operator was told. */
+  /**
+   * Returns the refusal; empty until the agent has ended, which it does after telling the operator.
+   */
   Optional<RefusedException> refused() {
     return current().filter(_ -> isRefused()).flatMap(EdgeAgent::refused);
   }
@@ -70,7 +72,7 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
     return (int) metrics.failures().count();
   }
 
-  /** Removes the figures of the run. */
+  /** Removes the metrics of the run. */
   void forget() {
     metrics.forget();
   }

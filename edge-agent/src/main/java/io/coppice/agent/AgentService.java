@@ -126,7 +126,11 @@ public final class AgentService extends RunService {
     return List.of(runner(run));
   }
 
-  /** Naming a training run allows one run of statistics, and only before it is defined. */
+  /**
+   * Whether the agent may join a statistics run because its owner has named the training run. The
+   * training run must not exist yet, and all its other statistics runs must have ended without
+   * submissions.
+   */
   static boolean isOnlyAttempt(
       TrainingPlan statistics,
       String training,
@@ -138,7 +142,10 @@ public final class AgentService extends RunService {
             .allMatch(endedEmpty);
   }
 
-  /** Updates can be summed even if their round never closes. */
+  /**
+   * Whether a run has ended without any submission. Closed rounds alone do not tell, because
+   * updates can be summed even if their round never closes.
+   */
   private boolean endedEmpty(TrainingPlan run) {
     RunState state = log.state(run);
     return state.isOver()

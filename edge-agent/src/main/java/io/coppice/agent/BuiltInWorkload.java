@@ -28,8 +28,9 @@ final class BuiltInWorkload implements Workload {
   private final PartnerData source;
 
   /**
-   * New people spare one run without noise a question, and are no longer new once it has chosen its
-   * samples. Without this lock, they would spare all runs that start at the same time.
+   * Makes continued private runs without noise choose their samples one at a time. New people in
+   * the data let one such run start without asking the owner. Without this lock, all runs that
+   * start together would count the same people as new.
    */
   private final Lock continuing = new ReentrantLock();
 
@@ -71,7 +72,7 @@ final class BuiltInWorkload implements Workload {
           .enforce();
       AgentData own =
           source.samplesFor(run).choosing(data -> agent.consent().withinBudgets(run, data));
-      // The run's classes may leave out all but a few.
+      // Check the cohort's size, because the run's classes may exclude all but a few people.
       AgentData fitted =
           run.algorithm()
               .prepare(

@@ -50,7 +50,7 @@ final class DeviceData {
    * Reads the data, takes the agent's part, and sets aside the hold-out.
    *
    * @param slot the number of the agent's slot, if it has one
-   * @param schema empty to guess at each reading
+   * @param schema keeps the table's schema; empty to guess the schema at each reading
    * @throws UserError if an option is wrong
    */
   AgentData read(Optional<Integer> slot, Optional<SchemaStore> schema) {
@@ -83,7 +83,10 @@ final class DeviceData {
     }
   }
 
-  /** The hold-out follows from the seed of the split, so a restarted agent does not train on it. */
+  /**
+   * Splits the samples into training data and hold-out. The split is deterministic, so a restarted
+   * agent does not train on its hold-out.
+   */
   private AgentData holdOut(Dataset own, int part) {
     int[][] groups = holdOut == 0 ? new int[0][] : own.groups();
     int heldOut = (int) Math.round(holdOut * groups.length);

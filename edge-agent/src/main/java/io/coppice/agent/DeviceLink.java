@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 /**
  * The device's link to the brokers.
  *
- * <p>A limited link shows how agents do on a thin one. Each agent waits for its own bytes only, as
- * if it had a link to itself.
+ * <p>A limited link simulates a slow network. Each agent waits for its own bytes only, as if it had
+ * a link to itself.
  *
  * @param bytesPerSecond its speed, for runs with measured costs
  * @param isLimited whether every transfer takes as long as at this speed

@@ -95,7 +95,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
 
   private final EventLog log;
 
-  /** For the follower, which counts its own bytes. */
+  /**
+   * The log as the follower reads it. These reads bypass {@link #otherBytesRead}, because the
+   * follower counts its own bytes.
+   */
   private final EventLog followed;
 
   private final TrainingPlan run;
@@ -142,7 +145,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
   /** The end of the run; null before it. */
   private RunFinished end;
 
-  /** Whether the run had ended before the agent came. One with a wrong key is still refused. */
+  /**
+   * Whether the run had ended before the agent came. An agent with a wrong key is still refused.
+   */
   private boolean wasOver;
 
   /** The newest round, if it was not to be evaluated; an early end can make it the last one. */
@@ -231,7 +236,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      follower = null; // these two hold models
+      follower = null; // frees the models that follower and work hold
       work = null;
       device.memory().release(run);
       phase =
@@ -251,7 +256,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     data = workload.prepare(log, run, identity, device);
     LOG.info(device.memory().reserve(run));
     if (stopped) {
-      return; // its writer would fence the agent that has replaced this one
+      return; // opening a writer would fence this agent's successor
     }
     if (run.fleetQuantile().isPresent() && data.isMeasurable()) {
       phase = Phase.MEASURING;
@@ -311,7 +316,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     }
   }
 
-  /** Null if all partners have joined. */
+  /** Returns a sentence that names the partners who have not joined yet; null if all have. */
   private String awaited() {
     List<String> late = run.partnersWithout(joinedAgents);
     return late.isEmpty()
@@ -345,7 +350,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
     Absence.tell(writer, log, run, identity.agentId(), reason, identity.key().pair().getPrivate());
   }
 
-  /** The agent's name comes first, so ACLs can grant it by prefix. No name contains a dot. */
+  /**
+   * Returns the agent's transactional id in a run. The agent's name precedes the run's, so ACLs can
+   * grant the ids by prefix. No name contains a dot.
+   */
   static String transactionalId(EventLog log, AgentIdentity identity, RunDefinition run) {
     String id = log.cluster().topicPrefix() + "agent." + identity.agentId() + "." + run.id();
     // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
@@ -353,7 +361,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
   }
 
   /**
-   * Comes before the first write: a writer with this id would fence the agent that it belongs to.
+   * Checks that the owner consents, and that the run accepts this agent's name and key. Call it
+   * before opening a writer, which would fence another agent that owns the name.
    */
   private void checkAdmission(RunState state) throws InterruptedException {
     identity.consent().decideStart(log, run).enforce();
@@ -376,7 +385,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
         .build();
   }
 
-  /** A finished run is followed to its last model, which may still have to be evaluated. */
+  /**
+   * Whether the run is finished and its last model is folded. That model may still have to be
+   * evaluated.
+   */
   private boolean isOver() {
     return end != null
         && (end.getRounds() == 0
@@ -398,13 +410,16 @@ public final class EdgeAgent extends RestartingWorker.Work {
         "agent {} joined run {} with {} samples", identity.agentId(), run.id(), data.sampleCount());
   }
 
-  /** What was read counts only when it would have arrived. */
+  /** Reads new records, then waits until a limited link would have delivered them. */
   private void poll() throws InterruptedException {
     follower.poll(POLL);
     awaitLink();
   }
 
-  /** The ledger is downloaded only once, and the follower counts it. */
+  /**
+   * Adds a record's bytes to {@link #otherBytesRead}. Skips the ledger, which is downloaded only
+   * once and counted by the follower.
+   */
   private void count(LogReader.Entry entry) {
     otherBytesRead.add(SharedLedger.TOPICS.contains(entry.topic()) ? 0 : entry.traffic());
   }
@@ -436,8 +451,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
   }
 
   /**
-   * After a restart the open round may already have this agent's submission. Others may submit in
-   * its name, but cannot sign.
+   * Marks the open round as answered if this agent submitted before a restart. Checks the
+   * signature, because others may submit in the agent's name.
    */
   private void findOwnSubmission() {
     log.submissions(run, open.getOpenedAt().toEpochMilli()).stream()
@@ -478,7 +493,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
     }
   }
 
-  /** After its deadline, a round may have closed while the agent trained. */
+  /**
+   * Whether the round still waits for this agent. Past the deadline it reads the log first, because
+   * the round may have closed during training.
+   */
   private boolean isStillOpen(int round) throws InterruptedException {
     if (limit.elapsed() > limit.deadline()) {
       poll();
@@ -486,7 +504,10 @@ public final class EdgeAgent extends RestartingWorker.Work {
     return isAsked() && open.getRound() == round;
   }
 
-  /** Returns false if the round closed meanwhile, or the agent was stopped. */
+  /**
+   * Submits an update and notes how long that took. Returns false if the round closed meanwhile, or
+   * the agent was stopped.
+   */
   private boolean upload(ClientUpdate update) throws InterruptedException {
     long start = System.nanoTime();
     try {
@@ -572,7 +593,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     if (update.values() instanceof Values.Mean mean) {
       long clipped =
           FixedPoint.of(run, update.round(), ShardKind.DELTA).clipped(run, mean.floats());
-      if (clipped > 0) { // only for the owner: it depends on the data
+      if (clipped > 0) { // logged but never published, because the count depends on the data
         LOG.warn(
             "Round {}: {} of {} changes were clipped; a larger privacy.range avoids that.",
             update.round(),

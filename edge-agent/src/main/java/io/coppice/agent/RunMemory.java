@@ -19,7 +19,10 @@ public final class RunMemory {
 
   private static final long MB = 1 << 20;
 
-  /** With less, a small heap would be fully collected in every round. */
+  /**
+   * The least growth of the heap that forces a garbage collection. With less, a small heap would be
+   * fully collected in every round.
+   */
   private static final long MIN_GROWTH = 12 * MB;
 
   private final LongSupplier freeHeap;
@@ -66,7 +69,7 @@ public final class RunMemory {
    */
   public static long megabytes(TrainingPlan run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
-    // Sums take one sample at a time, but there may be more of them than parameters.
+    // Exact sums process one sample at a time, but may have more values than the model.
     long batch =
         run.hasExactSums() ? 1 : Math.max(4, run.definition().getTraining().getBatchSize());
     long activations = run.hasLayers() ? run.architecture().stack().activations() : 0;

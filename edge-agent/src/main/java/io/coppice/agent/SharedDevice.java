@@ -86,8 +86,8 @@ public final class SharedDevice implements Device {
   }
 
   /**
-   * Compiles the fast kernels in the background, but lets a first round that comes at once go
-   * first. Meanwhile all networks of the process use plain loops.
+   * Compiles the fast kernels in the background, after the first update or five seconds, whichever
+   * comes first. Meanwhile all networks of the process use plain loops.
    *
    * @param forImages false for tables, which need few of the kernels
    */
@@ -121,7 +121,10 @@ public final class SharedDevice implements Device {
     }
   }
 
-  /** An update is in the log, so the compiler can no longer delay it. */
+  /**
+   * Notes that an update is in the log. The {@linkplain #warmUp warm-up} may start now, because it
+   * can no longer delay the first update.
+   */
   void submitted() {
     used.complete(null);
   }
@@ -153,7 +156,9 @@ public final class SharedDevice implements Device {
     return idle.computeIfAbsent(shape, _ -> new ConcurrentLinkedQueue<>());
   }
 
-  /** Frees the idle trainers of a network. In a series of runs, each has another one. */
+  /**
+   * Frees the idle trainers of a network. In a series of runs, each run has a different network.
+   */
   void free(TrainingPlan run) {
     if (run.hasLayers()) {
       idle.remove(new Shape(run));

@@ -35,7 +35,7 @@ final class TimeLimit {
     upload = seconds;
   }
 
-  /** Notes an upload that would have taken longer than this. */
+  /** Notes that an upload was abandoned after so many seconds, so a whole one takes longer. */
   void gaveUp(double seconds) {
     upload = Math.max(upload, seconds);
   }

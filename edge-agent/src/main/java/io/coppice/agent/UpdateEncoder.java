@@ -17,11 +17,11 @@ import java.security.PrivateKey;
 /**
  * Turns an agent's updates into signed records.
  *
- * @param basis what they were computed from
+ * @param basis what the updates were computed from
  */
 record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey key) {
 
-  /** The records in an open run. */
+  /** Encodes an update for an open run, without blinding. */
   UpdateRecords open(ClientUpdate update) {
     UpdateSubmitted statement = statement(update);
     statement.setTrainLoss(update.trainLoss());
@@ -38,8 +38,8 @@ record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey k
   }
 
   /**
-   * The records in a private run. Loss and seconds would tell how well the model knows the agent's
-   * data, and how fast its device is.
+   * Encodes and blinds an update for a private run. Loss and training time are left out, because
+   * they reveal something about the agent's data and device.
    *
    * @param start digest of the model that the round started from
    */

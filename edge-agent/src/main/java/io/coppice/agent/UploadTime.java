@@ -26,7 +26,7 @@ final class UploadTime {
 
   private UploadTime() {}
 
-  /** For a run's agents, 5 s to 15 min. */
+  /** Returns the transaction timeout for a run's agents, between 5 s and 15 min. */
   static Duration of(TrainingPlan run, DeviceLink link) {
     long bytes = largestUpdate(run);
     long upload = Math.max(bytes / THIN_LINK_BYTES_PER_SECOND, (long) link.seconds(bytes));

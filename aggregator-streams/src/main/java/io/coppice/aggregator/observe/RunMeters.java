@@ -25,8 +25,8 @@ final class RunMeters implements AutoCloseable {
   private final Counter admissions;
 
   /**
-   * The last opened round, and the time of its first opening. Unknown after a move, until the next
-   * round opens.
+   * The last opened round, and the time of its first opening. Unknown after the task has moved,
+   * until the next round opens.
    */
   private int openedRound = Integer.MIN_VALUE;
 
@@ -127,13 +127,13 @@ final class RunMeters implements AutoCloseable {
       case LedgerEvent.Opened(var opened) -> opened(opened, at);
       case LedgerEvent.Closed(var done) -> closed(done, at);
       case LedgerEvent.Rejected(var refused) -> rejected(refused.getReason()).increment();
-      default -> {} // they show in the run's progress
+      default -> {} // other events show in the run's progress
     }
   }
 
   /**
-   * Initial pruning opens its round again for each agent. Other rounds open again if they are below
-   * quorum.
+   * Notes when a round first opens, and counts each reopening. Initial pruning reopens for each
+   * agent that it asks; other rounds reopen when they are below quorum.
    */
   private void opened(RoundOpened opened, long at) {
     if (opened.getRound() == openedRound) {

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 /** Metrics of the shard aggregator's task for one partition. Used by the task's thread. */
 public final class ShardMeters implements AutoCloseable {
 
-  /** A run without new shards disappears after this time. */
+  /** A run's metrics are removed after this time without new shards. */
   static final Duration IDLE = Duration.ofHours(1);
 
   /** Why records are read again. */
@@ -102,8 +102,8 @@ public final class ShardMeters implements AutoCloseable {
   }
 
   /**
-   * A round cannot close here, so the run is stuck. The health check shows this until the round
-   * closes.
+   * Reports that a round cannot close in this partition, so its run is stuck. The health check
+   * shows this until the round closes.
    */
   public void cannotClose(String runId, int round, String sentence) {
     telemetry.fault(key(runId, round), sentence);

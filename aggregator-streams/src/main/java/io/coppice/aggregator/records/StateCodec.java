@@ -28,7 +28,10 @@ public final class StateCodec {
     TrustedRecords.register();
   }
 
-  /** Differs between versions whose schemas differ. A task rebuilds a store of another format. */
+  /**
+   * A fingerprint of all schemas of records and stored entries. A task rebuilds a store of another
+   * format.
+   */
   public static final String FORMAT =
       Stream.concat(
               Stream.of(Topic.values()).map(Topic::type),

@@ -31,7 +31,10 @@ final class Answered {
 
   private record Command(RunAction action, String agentId, String reason, String issuer) {}
 
-  /** The digest does not cover the signature, so a forged copy has that of the original. */
+  /**
+   * Identifies a judged submission. It needs {@code isForged}, because digests do not cover
+   * signatures, so a forged copy has the original's digest.
+   */
   private record Verdict(ByteBuffer submission, boolean isForged) {}
 
   private final RunState state;
@@ -41,7 +44,10 @@ final class Answered {
 
   private final Queue<Command> commands = new ArrayDeque<>();
 
-  /** Counts, because each copy of a submission gets its own verdict. */
+  /**
+   * How many copies of each rejected submission the ledger has judged. Each copy gets its own
+   * verdict.
+   */
   private final Map<Verdict, Integer> verdicts = new HashMap<>();
 
   /** The submissions in the last sum. Everything before the last of them is answered. */
@@ -57,7 +63,7 @@ final class Answered {
     this.state = state;
   }
 
-  /** The first pass over the ledger. */
+  /** Notes which inputs an event answers, in the first pass over the ledger. */
   void take(LedgerEvent event) {
     switch (event) {
       case LedgerEvent.Joined(var e) -> joins.put(e.getAgentId(), e.getAcceptedAt());
@@ -91,8 +97,9 @@ final class Answered {
   }
 
   /**
-   * The second pass. If a counted update was sent again and rejected as late, two records with its
-   * digest are answered. Counting all updates in the first pass would take too much memory.
+   * Counts the summed updates that also have a rejection, in the second pass over the ledger. If a
+   * counted update was sent again and rejected as late, two records with its digest are answered.
+   * Counting all updates in the first pass would take too much memory.
    */
   void takeAgain(LedgerEvent event) {
     if (event instanceof LedgerEvent.Closed(var closed)) {
@@ -122,7 +129,10 @@ final class Answered {
     };
   }
 
-  /** Commands before the last one that was carried out have been refused. */
+  /**
+   * Whether a command is no later than the last one that the ledger shows. All such commands were
+   * carried out or refused.
+   */
   private boolean covers(RunCommand c) {
     boolean isOld = !commands.isEmpty();
     if (new Command(c.getAction(), c.getAgentId(), c.getReason(), c.getIssuer())

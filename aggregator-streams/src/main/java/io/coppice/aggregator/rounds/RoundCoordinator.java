@@ -70,7 +70,10 @@ public final class RoundCoordinator extends TaskProcessor {
   public static final String TICKS = "ticks";
   public static final String REJECTS = "round-rejects";
 
-  /** The inputs after the definitions. Commands come last, because they may end a round. */
+  /**
+   * The inputs that a rebuild replays after the definitions, in this order. Commands come last,
+   * because they may end a round.
+   */
   private static final List<Topic> REPLAYED =
       List.of(
           Topic.MASKS,
@@ -109,10 +112,15 @@ public final class RoundCoordinator extends TaskProcessor {
   private final Map<String, RunCoordinator> runs = new HashMap<>();
   private final Map<String, Alarm> alarms = new HashMap<>();
 
-  /** During a rebuild, by the id of an unfinished run. */
+  /**
+   * What the ledger of each unfinished run has answered, by run id. Filled only during a rebuild.
+   */
   private final Map<String, Answered> answered = new HashMap<>();
 
-  /** By input: the runs of all records before this offset are known, if they exist. */
+  /**
+   * For each input topic, the offset before which {@link #findAhead} need not search for
+   * definitions again.
+   */
   private final Map<Topic, Long> searchedUpTo = new EnumMap<>(Topic.class);
 
   private RunStore runStore;
@@ -184,7 +192,7 @@ public final class RoundCoordinator extends TaskProcessor {
         .forEach(
             (runId, progress) -> {
               meters.found(runId, progress);
-              setAlarm(runId, progress, Long.MAX_VALUE); // the first tick tells the time
+              setAlarm(runId, progress, Long.MAX_VALUE); // tick now to learn the brokers' time
             });
   }
 
@@ -209,7 +217,10 @@ public final class RoundCoordinator extends TaskProcessor {
     }
   }
 
-  /** The audit demands a verdict on every submission that can be decoded. */
+  /**
+   * Rejects a submission in the ledger, because the audit demands a verdict on every submission
+   * that can be decoded.
+   */
   private void refuse(RawRecord submission, Fault fault) {
     Input<UpdateSubmitted> refusal =
         input(
@@ -219,7 +230,10 @@ public final class RoundCoordinator extends TaskProcessor {
     attempt(submission, () -> route(refusal, submission));
   }
 
-  /** The changelog could not take it, and Streams would then stop for good. */
+  /**
+   * Whether a record's value is too large for the changelog. Storing it would stop Streams for
+   * good.
+   */
   private boolean isTooLarge(RawRecord record) {
     return record.value() != null && record.value().length > setup.maxValueBytes();
   }
@@ -278,8 +292,7 @@ public final class RoundCoordinator extends TaskProcessor {
     }
     long at = Math.max(raw.timestamp(), definition.since());
     try (RunContext _ = RunContext.of(runId)) {
-      // Time first: a record after the deadline must not count in the round that the deadline
-      // closes.
+      // Advance the time first: a late record must not count in a round that its deadline closes.
       advance(run, at);
       input.handler.handle(run, record, raw.timestamp(), at);
       advance(run, at);
@@ -289,8 +302,9 @@ public final class RoundCoordinator extends TaskProcessor {
   }
 
   /**
-   * Streams does not read topics in the order of time, so a record may overtake its run's
-   * definition. One search covers all records that are in the log by then.
+   * Looks for an unknown run in the unprocessed records of {@code runs}. Streams does not read
+   * topics in the order of time, so a record may overtake its run's definition. One search covers
+   * all records that are in the log by then.
    */
   private Optional<RunCoordinator> findAhead(String runId, RawRecord raw) {
     if (!raw.topic().isInternal() && raw.offset() >= searchedUpTo.getOrDefault(raw.topic(), 0L)) {
@@ -300,12 +314,18 @@ public final class RoundCoordinator extends TaskProcessor {
     return find(runId);
   }
 
-  /** The audit would not find such a record, so the ledger must not refer to it. */
+  /**
+   * Whether a record, other than a join, is too old to belong to the run. The audit would not find
+   * it, so the ledger must not refer to it.
+   */
   private static boolean isBefore(RunDefinition run, RawRecord raw) {
     return raw.topic() != Topic.AGENTS && raw.timestamp() < run.searchedSince();
   }
 
-  /** A rebuild reads one topic after the other, so no round may close before it has read all. */
+  /**
+   * Advances a run, except during a rebuild. A rebuild reads one topic after the other, so no round
+   * may close until all are read.
+   */
   private void advance(RunCoordinator run, long at) {
     if (!isRebuilding()) {
       run.advance(at);
@@ -389,7 +409,7 @@ public final class RoundCoordinator extends TaskProcessor {
     answered.clear();
     load();
     for (RunDefinition run : unfinished) {
-      // Checks and digests may have expired. In closes, this event asks for them again.
+      // Checks and digests may have expired. This event makes shard aggregators report them again.
       RunAccepted request = new RunAccepted(run.digestBytes(), Instant.ofEpochMilli(run.since()));
       send(CLOSES, record(run.id(), new LedgerEntry(run.id(), request), run.since()));
       send(TICKS, record(run.id(), new Tick(run.id(), 0), run.since()));
@@ -441,7 +461,7 @@ public final class RoundCoordinator extends TaskProcessor {
         event instanceof LedgerEvent.Joined || event instanceof LedgerEvent.Rejected;
     // In a large run, joins and rejections share commits. One for each would take minutes.
     if (concernsOneAgent ? !state.run().isLarge() : !(event instanceof LedgerEvent.Accepted)) {
-      context.commit(); // somebody waits for it
+      context.commit(); // agents or services wait for this entry
     }
   }
 

@@ -103,7 +103,10 @@ final class RunCoordinator {
   /** With larger weights, a mean of many updates would not be exact. */
   private static final long MAX_SAMPLES = 1 << 29;
 
-  /** A closed round and its aggregates name every contributor, and each must fit into a record. */
+  /**
+   * Space reserved for each contributor in a closed round or an aggregate. Each must fit into one
+   * record, which limits the number of agents.
+   */
   private static final int BYTES_PER_AGENT = 256;
 
   interface Ledger {
@@ -260,7 +263,10 @@ final class RunCoordinator {
     return pruners.choose(state.pruningTurns());
   }
 
-  /** An agent that is too slow for initial pruning hands it over, if another may be faster. */
+  /**
+   * Notes a joining agent's speed. If it was asked for initial pruning but is too slow, asks
+   * another agent that may be faster.
+   */
   private void takeSpeed(AgentJoined joined, long at) {
     String id = joined.getAgentId();
     pruners.joined(id, joined.getCostProfile());
@@ -313,9 +319,9 @@ final class RunCoordinator {
   }
 
   /**
-   * Whether enough of the admitted updates were trained from what the log shows, and have a usual
-   * size. Rejects the others. Waits for the digests of the round before, without which it cannot
-   * tell.
+   * Rejects admitted updates that were trained from another aggregate, or whose norm is an outlier.
+   * Returns whether a quorum remains. While digests of the previous round are missing, it checks
+   * nothing and returns true.
    */
   private boolean hasUsualUpdates(long at) {
     if (state.progress().getDigestsMissing() > 0) {
@@ -346,9 +352,8 @@ final class RunCoordinator {
   }
 
   /**
-   * Whether a sum can be made of the admitted updates. In a private run they must belong to enough
-   * partners, and have started from the same model. Keepers would refuse the others, so these are
-   * rejected.
+   * Rejects a private round's updates that started from another model than most, because keepers
+   * would refuse them. Returns whether the rest are a quorum and come from enough partners.
    */
   private boolean hasPartnersWithOneStart(long at) {
     Map<ByteBuffer, Long> starts =
@@ -536,7 +541,7 @@ final class RunCoordinator {
         },
         at);
     if (state.isOver()) {
-      forgetAttempts(); // of the round that was open
+      forgetAttempts(); // the open round is abandoned
     }
   }
 

@@ -24,7 +24,7 @@ final class Accumulator {
   private final List<Long> offsets = new ArrayList<>();
   private final Set<String> agents = new HashSet<>();
 
-  /** A sum of records like this one. */
+  /** Creates an empty sum with the kind and length of {@code first}, which is not added yet. */
   Accumulator(Summand first, TensorEncoding encoding) {
     this(first.shard().kind(), first.reference().getValueCount(), encoding);
   }

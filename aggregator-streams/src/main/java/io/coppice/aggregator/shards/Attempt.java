@@ -20,7 +20,10 @@ final class Attempt {
   private final NavigableMap<ShardId, Summand> summands = new TreeMap<>();
   private int int16Shards;
 
-  /** Lost in a restart; the coordinator then checks the signature itself. */
+  /**
+   * The submission's verified signature, if a shard carried a copy. Null after a restart; the
+   * coordinator then checks the signature itself.
+   */
   private SignatureCopy signature;
 
   /**

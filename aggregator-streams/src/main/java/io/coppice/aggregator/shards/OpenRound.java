@@ -43,8 +43,9 @@ final class OpenRound {
   }
 
   /**
-   * Whether there are so many updates or a few more, none with a missing shard. Far beyond that,
-   * the guess was wrong, and a commit for each further update would slow the round down.
+   * Whether the expected number of updates, or a few more, have arrived with all their shards.
+   * False far beyond that number, because a commit for each further update would slow the round
+   * down.
    */
   boolean hasAll(int updates) {
     return attempts.size() >= updates
@@ -62,8 +63,8 @@ final class OpenRound {
   }
 
   /**
-   * Adds a summand to its attempt and its sum. The sum skips it if it already has its agent, it
-   * does not fit the others, or there is no space for another sum.
+   * Adds a summand to its attempt and its sum. The sum skips a summand that is its agent's second,
+   * or does not fit the others. A new sum is started only if there is room.
    *
    * @param room how many values further sums may have
    */

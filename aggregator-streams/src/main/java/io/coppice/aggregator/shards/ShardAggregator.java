@@ -217,7 +217,10 @@ public final class ShardAggregator extends TaskProcessor {
     }
   }
 
-  /** The coordinator first waits for all agents, and in a private run then for all keepers. */
+  /**
+   * Estimates from the last round how many updates the coordinator waits for. Keepers answer after
+   * all agents, so they count only if the newest shard is a keeper's.
+   */
   private int expectedUpdates(UpdateShard newest) {
     RoundClosed last = lastRounds.get(newest.getRunId());
     if (last == null) {
@@ -332,7 +335,10 @@ public final class ShardAggregator extends TaskProcessor {
     }
   }
 
-  /** Other aggregates are no larger than their updates, but a dropped round has no updates. */
+  /**
+   * Checks that the zero aggregate of a dropped round fits into a record. Other aggregates always
+   * fit, because they are no larger than their updates.
+   */
   private void checkRecordSize(RoundClosed closed) throws UnusableRecordException {
     Accumulator zeros = Accumulator.of(closed.getDropped(), 0);
     if (zeros.result(closed).remaining() > setup.maxValueBytes()) {
@@ -340,7 +346,10 @@ public final class ShardAggregator extends TaskProcessor {
     }
   }
 
-  /** The run's coordinator has rebuilt its state, and the log may lack the earlier reports. */
+  /**
+   * Sends a run's last digests and open checks again, after its coordinator has rebuilt its state.
+   * The earlier reports may have expired.
+   */
   private void reportAgain(String runId, long at) {
     references.digests(runId).ifPresent(digests -> tell(DIGESTS, runId, digests, at));
     for (RoundId id : openRoundsOf(runId)) {
@@ -399,7 +408,10 @@ public final class ShardAggregator extends TaskProcessor {
     meters.onHeap(openRounds.size(), valuesOnHeap());
   }
 
-  /** Writes an aggregate, unless the log already has it. Returns the digest of the log's. */
+  /**
+   * Writes an aggregate, unless the log already has it. Returns the digest of the aggregate in the
+   * log.
+   */
   private ByteBuffer write(
       RoundId id, ShardId shard, AggregateShard aggregate, Summands list, long at) {
     for (WrittenAggregate old : written) {
@@ -454,8 +466,8 @@ public final class ShardAggregator extends TaskProcessor {
   }
 
   /**
-   * The coordinator only names contributors whose shards were reported from here. So the event is
-   * not from this coordinator, and the round stays open.
+   * Creates the error for a close that names an update whose shard this partition lacks. The
+   * coordinator only names reported updates, so the close is not trusted and the round stays open.
    */
   private UnusableRecordException missing(RoundId id, ShardId shard, AttemptId attempt) {
     return unusable(
@@ -550,7 +562,9 @@ public final class ShardAggregator extends TaskProcessor {
     return aggregate;
   }
 
-  /** A run that was finished early has abandoned its open round, whose updates are still here. */
+  /**
+   * Drops a finished run's state, including the updates of a round that an early end has abandoned.
+   */
   private void finish(String runId) {
     forget(new RoundId(runId, ShardChecks.AFTER_ALL_ROUNDS));
     references.deleteDigests(runId);
@@ -628,7 +642,7 @@ public final class ShardAggregator extends TaskProcessor {
   private void findWritten(Topic topic, long since) {
     history
         .readSince(topic, partition, Math.max(0, since - RunDefinition.CLOCK_SLACK_MILLIS))
-        .filter(record -> record.sequence().isPresent()) // others are not the aggregator's
+        .filter(record -> record.sequence().isPresent()) // only aggregators number records
         .forEach(
             record -> {
               try {
@@ -639,7 +653,7 @@ public final class ShardAggregator extends TaskProcessor {
                         new ShardId(found.getKind(), found.getShard()),
                         found.getDigest()));
               } catch (UnusableRecordException _) {
-                // No task wrote it.
+                // Skip the unreadable record, which no aggregator has written.
               }
             });
   }
@@ -649,7 +663,7 @@ public final class ShardAggregator extends TaskProcessor {
     try {
       close(id, last.closed, last.at);
     } catch (UnusableRecordException _) {
-      // The health check shows it, and the other runs continue.
+      // The health check shows the failure, and the other runs continue.
     }
   }
 

@@ -104,10 +104,8 @@ public final class ShardChecks {
   }
 
   /**
-   * Checks that the fields fit each other and the partition.
-   *
-   * <p>The run's definition is unknown here, so both placements pass. The coordinator tells them
-   * apart.
+   * Checks that a shard's fields fit each other and the partition. The run's definition is unknown
+   * here, so the coordinator compares the update with it.
    */
   public static Optional<Fault> fields(UpdateShard shard, int partition, int partitions) {
     if (shard.getDeltaShards() < 1

@@ -70,7 +70,7 @@ public final class Ledgers {
    * @throws RegistryException if the registry does not answer
    */
   public void read(History history, int partition) {
-    // The ends come first, so that the definitions of all these entries are found.
+    // Fix the end offsets before reading the definitions, so that every entry's run is found.
     Map<Topic, History.Offsets> ends = history.offsets(TOPICS, partition);
     if (ends.values().stream().anyMatch(end -> end.stable() > 0)) {
       history.readSince(Topic.RUNS, partition, 0).forEach(this::define);
@@ -107,7 +107,7 @@ public final class Ledgers {
         definitions.putIfAbsent(ContentDigest.of(run), new Definition(run, record.timestamp()));
       }
     } catch (UnusableRecordException _) {
-      // No ledger has accepted it.
+      // Skip the unreadable definition, which no ledger has accepted.
     }
   }
 

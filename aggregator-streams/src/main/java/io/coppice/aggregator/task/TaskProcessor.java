@@ -62,7 +62,10 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
 
   private static final Logger log = LoggerFactory.getLogger(TaskProcessor.class);
 
-  /** Written once and first, so a changelog that has lost its oldest records lacks this key. */
+  /**
+   * The key that is written first, and only once. A changelog that has lost its oldest records
+   * lacks it.
+   */
   private static final String ORIGIN = "#origin";
 
   private static final String POSITION = "#position";
@@ -70,7 +73,10 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   /** After so many warnings about rejected records, only every thousandth gets one. */
   private static final int ALL_WARNINGS = 20;
 
-  /** A rebuild holds its output in memory, and has rejected most records before. */
+  /**
+   * Limits the records that a rebuild sends to {@code rejects}. A rebuild holds its output in
+   * memory, and most of those records were rejected before.
+   */
   private static final int MAX_REBUILD_REJECTS = 1000;
 
   /** The key of a wake-up record is this and the task's partition. */
@@ -182,7 +188,10 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     }
   }
 
-  /** Searches backwards. It waits for open transactions, which a predecessor may still commit. */
+  /**
+   * Returns the last sequence number in this task's partition of a topic, or 0. It waits for open
+   * transactions, which a predecessor may still commit.
+   */
   private long lastSequence(Topic topic) {
     Offsets offsets = history.offsets(topic, partition);
     for (long to = offsets.end(), length = 4; to > offsets.start(); to -= length, length *= 4) {
@@ -388,7 +397,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     outputs.add(new Output(sink, record, false));
   }
 
-  /** Sends a ledger entry or an aggregate likewise, and numbers it. */
+  /** Like {@link #send}, but adds a sequence number. Used for ledger entries and aggregates. */
   protected final void sendEvidence(String sink, Record<byte[], SpecificRecord> record) {
     outputs.add(new Output(sink, record, true));
   }

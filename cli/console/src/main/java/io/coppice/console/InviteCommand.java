@@ -90,7 +90,9 @@ final class InviteCommand extends Subcommand {
         file(names.getFirst()));
   }
 
-  /** It may be repeated, if the runs could not continue the first time. */
+  /**
+   * Removes the partners, and continues their runs without them. Safe to repeat after a failure.
+   */
   private void withdraw(Coalition coalition) throws IOException, InterruptedException {
     List<String> unknown = new ArrayList<>();
     for (String name : names) {

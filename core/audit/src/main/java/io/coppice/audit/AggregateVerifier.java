@@ -94,9 +94,9 @@ final class AggregateVerifier implements AutoCloseable {
   }
 
   /**
-   * Checks how the round that was verified last has clipped its updates.
+   * Checks the clipping factors of the round that was verified last.
    *
-   * @throws Violation if a factor does not follow from their lengths
+   * @throws Violation if a factor does not follow from the norms of the updates
    */
   void checkFactors(ClosedRound round) {
     List<Double> claimed = round.closed().getFactors();
@@ -110,7 +110,7 @@ final class AggregateVerifier implements AutoCloseable {
                 .map(id -> Math.sqrt(partitions.stream().mapToDouble(p -> p.squares(id)).sum()))
                 .toList());
     for (int i = 0; i < claimed.size(); i++) {
-      // The coordinator adds the squares in the order in which partitions report.
+      // Allow for rounding: the coordinator adds the squares in the order of the reports.
       if (!(Math.abs(claimed.get(i) - due.get(i)) <= 1e-9 * due.get(i))) {
         throw Violation.at(
             round.record(),
@@ -123,7 +123,10 @@ final class AggregateVerifier implements AutoCloseable {
     }
   }
 
-  /** A wrong record matters more than a missing one. Otherwise the first failure counts. */
+  /**
+   * Chooses the failure to report: a wrong record before a missing one, otherwise the earlier
+   * failure.
+   */
   private static RuntimeException worse(RuntimeException known, ExecutionException found) {
     if (!(found.getCause() instanceof RuntimeException failure)) {
       return new IllegalStateException(found.getCause());

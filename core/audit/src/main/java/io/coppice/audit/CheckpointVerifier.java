@@ -59,7 +59,7 @@ final class CheckpointVerifier implements AutoCloseable {
    * Checks that a shard fits its run, without the model.
    *
    * @param partitions number of partitions of the topics by shard
-   * @throws Violation if it is not one of the run's model
+   * @throws Violation if the shard is in the wrong partition, or does not fit the run's model
    */
   static void check(LogRecord record, CheckpointShard shard, TrainingPlan run, int partitions) {
     if (!shard.getRunId().equals(run.id())

@@ -14,7 +14,7 @@ public final class DecisionFigures {
   private DecisionFigures() {}
 
   /**
-   * The fields that differ, each with a sentence.
+   * Maps the name of each field that differs to a sentence about the difference.
    *
    * @param before the mask in force when the decision was made
    */

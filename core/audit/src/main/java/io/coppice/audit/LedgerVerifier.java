@@ -104,9 +104,9 @@ final class LedgerVerifier implements AutoCloseable {
   }
 
   /**
-   * Checks, at the end of the ledger, that agents were shown nothing else.
+   * Checks, at the end of the ledger, that the short ledger has no further entry.
    *
-   * @throws Violation if they were
+   * @throws Violation if it has one
    */
   void checkNothingElseShown() throws InterruptedException {
     Optional<LogRecord> more = shown.next();
@@ -231,7 +231,10 @@ final class LedgerVerifier implements AutoCloseable {
             Violation.at(record, "event", "The definition should have been rejected: " + fault));
   }
 
-  /** The chain protects the ledger, so somebody changed the definition. */
+  /**
+   * Reports a definition that differs from the accepted one. It blames the definition's record,
+   * because the chain of digests protects the ledger.
+   */
   private Violation definitionViolation(LogRecord record, RunAccepted event) {
     String what =
         "The ledger accepted another definition (digest "
@@ -277,7 +280,9 @@ final class LedgerVerifier implements AutoCloseable {
     }
   }
 
-  /** The end of a round or of the run commits to all entries since the previous round. */
+  /**
+   * Checks that the end of a round or run has the digest of all entries since the previous round.
+   */
   private void checkChain(LogRecord record, LedgerEvent event) {
     ByteBuffer claimed =
         switch (event) {

@@ -23,7 +23,7 @@ import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.Optional;
 
-/** Checks that a run starts from the model of the earlier run that it names. */
+/** Checks a run's link: its claim to start from the model after a round of an earlier run. */
 public final class Lineage {
 
   /**
@@ -43,8 +43,8 @@ public final class Lineage {
   public enum Updates {
     ALL,
     /**
-     * Keepers verify and sign the model that each round starts from. So only the model after a
-     * run's last round needs updates: those of that round.
+     * Only the updates whose result no keeper has confirmed. Keepers verify and sign the model that
+     * each round starts from, so only the last closed round is unconfirmed.
      */
     UNCONFIRMED
   }
@@ -52,8 +52,8 @@ public final class Lineage {
   private Lineage() {}
 
   /**
-   * Why a partner must not trust the network of a run that continues, in one sentence. Empty if it
-   * follows from a private run that verifies up to the named round.
+   * Returns why a partner must not trust the initial model of a continued run, in one sentence.
+   * Empty if that model follows from a private run without noise, verified up to the named round.
    *
    * @param earlier the definition that the caller has checked; a relay could swap it later
    */
@@ -210,7 +210,7 @@ public final class Lineage {
   }
 
   /**
-   * Names a closed round.
+   * Returns a link to a closed round, with the round's digest, from which another run can continue.
    *
    * @throws IllegalArgumentException if the run has no such round
    */

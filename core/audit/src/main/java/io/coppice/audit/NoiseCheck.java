@@ -10,8 +10,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Notices sums that are quieter than their noise should be. At most half of all values are within
- * the middle half of the noise, whatever the agents add. Strong updates can hide a gap.
+ * Detects sums with too little noise for differential privacy. With full noise, at most half of all
+ * values are expected between the noise's quartiles, whatever the agents add. Large updates can
+ * hide missing noise.
  */
 final class NoiseCheck {
 
@@ -21,11 +22,11 @@ final class NoiseCheck {
   private long values;
   private long quiet;
 
-  /** Takes the aggregates of a round, none of which is void. */
+  /** Counts the values near zero in a round's aggregates, none of which may be void. */
   void add(TrainingPlan run, RoundClosed closed, List<AggregateShard> shards) {
     int keepers = closed.getUnblindings().size();
     double deviation = GaussianAccountant.deviation(run, closed.getRound()) * Math.sqrt(keepers);
-    // Less what rounding can change: of each keeper's noise, and of an aggregate in bfloat16.
+    // The bound allows for the rounding of each keeper's noise, and of an aggregate in bfloat16.
     double bound =
         0.99
             * (QUARTILE * deviation - keepers)
@@ -41,7 +42,10 @@ final class NoiseCheck {
     }
   }
 
-  /** Honest keepers get this warning in at most one of 60 million runs (Hoeffding's bound). */
+  /**
+   * Returns a warning if too many values were near zero. With honest keepers, this happens in at
+   * most one of 60 million runs (Hoeffding's bound).
+   */
   Optional<Diagnostic> warning() {
     return quiet <= values / 2.0 + 3 * Math.sqrt((double) values)
         ? Optional.empty()

@@ -132,7 +132,10 @@ final class PartitionVerifier implements AutoCloseable {
     return new Part(shards, bytes, firstOffset, voided);
   }
 
-  /** The sum of the squares of an agent's delta here, in the round that was verified last. */
+  /**
+   * The sum of the squares of an agent's delta in this partition, in the round that was verified
+   * last.
+   */
   double squares(String agentId) {
     return squares.getOrDefault(agentId, 0.0);
   }

@@ -145,8 +145,8 @@ public final class RunVerifier {
   }
 
   /**
-   * A pass that verifies no checkpoints: in a run that continues, they come some time after their
-   * rounds.
+   * Creates a pass that skips checkpoints, because an unfinished run writes them some time after
+   * their rounds.
    */
   static Pass withoutCheckpoints(
       EvidenceSource source, TrainingPlan run, Optional<String> seal, int threads) {
@@ -174,7 +174,7 @@ public final class RunVerifier {
     /** Aggregates of the last round whose sum was out of range. */
     private int voided;
 
-    /** The sums of earlier rounds are taken on trust. */
+    /** The first round whose sums are recomputed. Earlier sums are taken on trust. */
     private int summedFrom = Integer.MIN_VALUE;
 
     /**
@@ -204,8 +204,8 @@ public final class RunVerifier {
     }
 
     /**
-     * Verifies the rounds before this one, which must be closed. Resumes where the last call
-     * stopped.
+     * Verifies the rounds before {@code round}, which must all be closed. Resumes where the last
+     * call stopped.
      */
     void verifyBefore(int round) throws InterruptedException {
       while (lastRound < round - 1) {
@@ -251,7 +251,10 @@ public final class RunVerifier {
       return options.toRound().orElse(Integer.MAX_VALUE);
     }
 
-    /** If the ledger ends here, the missing record may still come. Otherwise it is a violation. */
+    /**
+     * Notes a missing record as pending. Throws its violation instead if a later round has closed,
+     * or the run is finished.
+     */
     private void endsWith(Pending missing) {
       if (ledger.next().isPresent() || ledger.finished() != null) {
         throw missing.otherwise();
@@ -344,7 +347,10 @@ public final class RunVerifier {
       }
     }
 
-    /** In a private run, contributors sign the digest of their start model. */
+    /**
+     * Checks that each contributor of a private run has signed the digest of the round's start
+     * model.
+     */
     private void checkStarts(ClosedRound round, Map<String, UpdateSubmitted> contributed) {
       if (!run.isPrivate()) {
         return;
@@ -393,8 +399,8 @@ public final class RunVerifier {
     }
 
     /**
-     * Compares the model, and remembers it: agents may have begun with a checkpoint that has been
-     * deleted.
+     * Compares the folded model with the round's checkpoint, if there is one. In an open run it
+     * also remembers the model, because agents may have started from a deleted checkpoint.
      */
     private void compareModel(int round) {
       float[] model = fold.checkpoint();
@@ -465,8 +471,8 @@ public final class RunVerifier {
     }
 
     /**
-     * Only closed rounds have aggregates and checkpoints. If there are more, the ledger was cut
-     * off.
+     * Checks that no aggregate follows the last closed round. Such an aggregate proves that the
+     * ledger was cut off.
      */
     private void checkNotCutOff() throws InterruptedException {
       Optional<LogRecord> more = sums.more();

@@ -80,7 +80,10 @@ final class ShortLedgerVerifier implements AutoCloseable {
     return next;
   }
 
-  /** A transaction becomes visible partition by partition, so a copy may come a moment later. */
+  /**
+   * Like {@link #next}, but waits briefly for the entry, because a transaction becomes visible
+   * partition by partition.
+   */
   private Optional<LogRecord> awaitNext() {
     Optional<LogRecord> next = next();
     for (int look = 0; next.isEmpty() && source.mayGrow() && look < LedgerVerifier.LOOKS; look++) {

@@ -30,7 +30,7 @@ public final class SignedPast {
   void addUpdate(UpdateSubmitted update) {
     Basis basis = update.getBasis();
     lastRound = update.getRound();
-    boolean isCompared = update.getBlinding() != null; // with the model of each round
+    boolean isCompared = update.getBlinding() != null; // RunVerifier checks its start model
     if (!isCompared && !models.contains(basis.getFirstModel())) {
       otherModels++;
       firstOther = firstOther == null ? update.getAgentId() : firstOther;
@@ -49,7 +49,7 @@ public final class SignedPast {
     return otherModels;
   }
 
-  /** The first agent of those; null if there is none. */
+  /** The agent of the first update that {@link #otherModels} counts; null if there is none. */
   @JsonProperty
   public String firstOther() {
     return firstOther;

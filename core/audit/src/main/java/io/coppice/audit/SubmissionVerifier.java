@@ -118,7 +118,10 @@ final class SubmissionVerifier implements AutoCloseable {
     return waiting.size();
   }
 
-  /** The coordinator may have ignored such a submission, because it did not know the run yet. */
+  /**
+   * Whether a submission was written before the first round opened. The coordinator may have
+   * ignored it, because the run was still unknown.
+   */
   private boolean isEarly(Submission submission) {
     return submission.record().timestamp() < firstOpenedAt;
   }
@@ -239,7 +242,10 @@ final class SubmissionVerifier implements AutoCloseable {
     return submission;
   }
 
-  /** What an agent has signed to have trained from must be what the log shows. */
+  /**
+   * Checks that a submission's basis, the signed statement of what the agent trained from, matches
+   * the log.
+   */
   private static void checkBasis(RoundClosed closed, Submission submission, Admission admission) {
     Basis basis = submission.value().getBasis();
     String agentId = submission.value().getAgentId();
@@ -254,7 +260,7 @@ final class SubmissionVerifier implements AutoCloseable {
     }
     ByteBuffer deltas = closed.getDeltasDigest();
     boolean isBlinded =
-        submission.value().getBlinding() != null; // that has the digest of the model
+        submission.value().getBlinding() != null; // then it signs the whole model
     if (!isBlinded && basis.getDeltas().hasRemaining() && !basis.getDeltas().equals(deltas)) {
       throw Violation.at(
           submission.record(),
@@ -275,7 +281,8 @@ final class SubmissionVerifier implements AutoCloseable {
   }
 
   /**
-   * The digest does not cover the signature, so a forged submission may have that of a genuine one.
+   * Takes the submission that a rejection names, preferring one whose signature fits the rejection.
+   * Digests do not cover signatures, so a forged and a genuine submission may share a digest.
    */
   private Optional<Submission> taken(UpdateRejected rejected, Agent agent, long until) {
     ByteBuffer digest = rejected.getSubmissionDigest();
@@ -313,7 +320,10 @@ final class SubmissionVerifier implements AutoCloseable {
     return Optional.empty();
   }
 
-  /** Anybody may write submissions. The ledger has no verdict on those that cannot be read. */
+  /**
+   * Reads the next submission into {@link #waiting}. Returns empty for an unreadable or misplaced
+   * record, which anybody may write and which gets no verdict.
+   */
   private Optional<Submission> read() {
     LogRecord record = records.next().orElseThrow();
     if (!(record.value() instanceof UpdateSubmitted value)
@@ -380,8 +390,8 @@ final class SubmissionVerifier implements AutoCloseable {
   }
 
   /**
-   * If an early submission was sent again, and the copy has no verdict, the coordinator has ignored
-   * the early one and rejected the copy. Returns whether that is so.
+   * Moves a rejection from an early submission to a later copy that has no verdict. The coordinator
+   * must have ignored the early one and rejected the copy. Returns whether there is such a copy.
    */
   private boolean passRejectionToCopy(EarlyMatch match, long last) {
     Optional<Submission> copy =

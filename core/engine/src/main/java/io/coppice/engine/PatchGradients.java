@@ -69,7 +69,10 @@ final class PatchGradients {
     return layer.in().shape().channels();
   }
 
-  /** Into {@code [output][kernel row][kernel column][channel]}, which holds zeros. */
+  /**
+   * Adds the weight gradients to {@code target}, laid out as {@code [output][kernel row][kernel
+   * column][channel]}. The caller clears it first.
+   */
   void compute(float[] target) {
     layOut();
     for (int from = 0; from < window.outputs(); from += OUTPUTS_A_BLOCK) {

@@ -31,7 +31,7 @@ public record Fault(RejectReason reason, String field, String detail) {
     return Optional.of(new Fault(reason, field, String.format(Locale.ROOT, detail, arguments)));
   }
 
-  /** Like {@link LogKeys#nameFault}. */
+  /** Why an id is not a valid name ({@link LogKeys#nameFault}); empty if it is valid. */
   public static Optional<Fault> ofName(String what, String id) {
     return LogKeys.nameFault(what, id).map(detail -> new Fault(RejectReason.MALFORMED, detail));
   }

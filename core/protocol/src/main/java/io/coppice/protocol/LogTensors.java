@@ -38,7 +38,7 @@ public final class LogTensors {
    * The encoding of an aggregate. Importance spans many orders of magnitude, so it is never
    * quantised.
    *
-   * @param ofRound what {@code RoundClosed} names
+   * @param ofRound the encoding in the round's {@code RoundClosed}
    */
   public static TensorEncoding aggregateEncoding(TensorEncoding ofRound, ShardKind kind) {
     return ofRound == TensorEncoding.INT8 && kind != ShardKind.DELTA
@@ -46,7 +46,7 @@ public final class LogTensors {
         : ofRound;
   }
 
-  /** A mask for a record: one entry per prunable layer, in layout order. */
+  /** Converts a mask to its form in the log: one entry per prunable layer, in layout order. */
   public static List<LayerMask> toLog(Mask mask) {
     List<LayerMask> layers = new ArrayList<>();
     for (int l = 0; l < mask.layout().prunable().size(); l++) {
@@ -91,7 +91,7 @@ public final class LogTensors {
     return mask;
   }
 
-  /** A layout for a definition. */
+  /** Converts a layout to the list of tensors that a run's definition states. */
   public static List<TensorLayout> toLog(ParameterLayout layout) {
     return layout.tensors().stream()
         .map(

@@ -6,8 +6,8 @@ import io.coppice.schemas.AbsenceReason;
 import java.util.Optional;
 
 /**
- * The run does not take this agent, and asking again will not help. The message tells the operator
- * why and what to do.
+ * An agent cannot take part in a run, and retrying will not help. The message says why, and what to
+ * do.
  */
 public final class RefusedException extends RuntimeException {
 
@@ -16,7 +16,7 @@ public final class RefusedException extends RuntimeException {
   private final AbsenceReason reason;
 
   /**
-   * @param reason for the operator of the run; null if the agent must not write in this name
+   * @param reason is reported to the run's operator; null if the agent must not write under its id
    */
   public RefusedException(AbsenceReason reason, String message, Object... arguments) {
     super(format(message, arguments));

@@ -49,7 +49,10 @@ public class RunDefinition {
   /** A run that expects this many agents is {@linkplain #isLarge large}. */
   public static final int LARGE_AGENTS = 50;
 
-  /** Agents plan to be done after this share of a deadline. The rest is for surprises. */
+  /**
+   * Agents plan to finish within this share of the time until a deadline. The rest is a safety
+   * margin.
+   */
   public static final double WORKING_SHARE = 0.75;
 
   /** Brokers' clocks may differ by this much when a position is looked up by time. */
@@ -60,12 +63,13 @@ public class RunDefinition {
   /** A mask has one bit per weight and must fit into one record. */
   public static final long MAX_PARAMETERS = 8L * Topic.MAX_RECORD_BYTES;
 
-  /** What a record has beside its mask or values, at most. */
+  /** An upper bound on the bytes that a record needs beside its mask or values. */
   private static final long ENVELOPE_BYTES = 64 << 10;
 
   /**
-   * The largest blinded sum in 16 bits, in learning rates: 32 agents with the usual range. So no
-   * operator can make the unit so coarse that only the values of unusual people remain.
+   * The largest range of a blinded 16-bit sum, as a multiple of the learning rate. It fits 32
+   * agents with the usual range; wider sums use 32 bits. Otherwise an operator could make rounding
+   * so coarse that only the values of unusual people remain.
    */
   private static final double WIDEST_INT16_SUM = 512;
 
@@ -76,7 +80,7 @@ public class RunDefinition {
   private final long since;
   private final ParameterLayout layout;
 
-  /** Null until first needed. */
+  /** Caches {@link #digestBytes}; null until first needed. */
   private volatile ByteBuffer digest;
 
   protected RunDefinition(TrainingRun run, long since, ParameterLayout layout) {
@@ -118,8 +122,8 @@ public class RunDefinition {
   }
 
   /**
-   * The record's timestamp in milliseconds. All other records of the run are newer, except initial
-   * weights.
+   * The timestamp of the definition's record, in milliseconds. All other records of the run are
+   * newer, except initial weights.
    */
   public long since() {
     return since;
@@ -130,7 +134,10 @@ public class RunDefinition {
     return layout;
   }
 
-  /** The lengths and limits of updates. All other methods take them from here. */
+  /**
+   * The lengths and limits of updates, as the definition states them. A subclass may compute them
+   * instead; the other methods then use its result.
+   */
   public UpdateRules updateRules() {
     return definition.getUpdates();
   }
@@ -168,7 +175,7 @@ public class RunDefinition {
     return new UpdateShape(shards(), delta, uploadValues(round));
   }
 
-  /** The most values that a vector of an update has. */
+  /** The length of the longest delta or upload in any round. */
   public int mostValues() {
     List<Integer> last = updateRules().getLastLengths();
     int ofModel = last.size() < definition.getRounds() ? layout.size() : 0;
@@ -180,7 +187,10 @@ public class RunDefinition {
     return (uploadsImportanceIn(round) ? layout.size() : 0) + updateRules().getValidationValues();
   }
 
-  /** The most that an update may count in a round's mean. Initial pruning counts by its samples. */
+  /**
+   * The largest weight that an update may have in a round's mean. In initial pruning, that is
+   * {@code pruning.initial.samples}.
+   */
   public long maxWeight(int round) {
     return isInitialPruning(round) && definition.getInitialPruning() != null
         ? definition.getInitialPruning().getSamples()
@@ -207,12 +217,12 @@ public class RunDefinition {
     return updateRules().getPerLearningRate() ? norm * learningRate(round) : norm;
   }
 
-  /** The digest that people compare, in hexadecimal digits. */
+  /** The definition's digest in hexadecimal, for people to compare. */
   public String digest() {
     return Digests.hex(digestBytes());
   }
 
-  /** Whether aggregates are exact sums ({@link Values.Sum}) instead of means. */
+  /** Whether aggregates are exact sums of 64-bit integers instead of means. */
   public boolean hasExactSums() {
     return hasExactSums(definition);
   }
@@ -223,8 +233,8 @@ public class RunDefinition {
   }
 
   /**
-   * Whether a round asks one agent alone, which also proposes the next mask. Each opening of such a
-   * round forgets the earlier attempts.
+   * Whether a round is initial pruning, in which a single agent trains and proposes the next mask.
+   * Reopening that round discards the earlier attempts.
    */
   public static boolean isInitialPruning(int round) {
     return round == INITIAL_PRUNING_ROUND;
@@ -249,12 +259,15 @@ public class RunDefinition {
     return since - Math.clamp(writing, 0, MAX_WRITING_MILLIS) - CLOCK_SLACK_MILLIS;
   }
 
-  /** The key that the definition names for an agent, if it does. */
+  /** An agent's public key; empty if the definition does not list the agent. */
   public Optional<ByteBuffer> trustedKey(String agentId) {
     return trusted(agentId).map(TrustedKey::getPublicKey);
   }
 
-  /** What the definition says about an agent. Its list is sorted, and may have thousands. */
+  /**
+   * An agent's entry among the definition's trusted keys, if any. Uses binary search, because there
+   * may be thousands.
+   */
   public Optional<TrustedKey> trusted(String agentId) {
     List<TrustedKey> keys = Objects.requireNonNullElse(definition.getTrustedKeys(), List.of());
     for (int low = 0, high = keys.size(); low < high; ) {
@@ -276,7 +289,7 @@ public class RunDefinition {
     return definition.getPrivacy() != null;
   }
 
-  /** Whether this is a private run in which no round closes without any one of its partners. */
+  /** Whether this is a private run whose quorum needs every partner. */
   public boolean needsAllPartners() {
     return isPrivate() && definition.getPrivacy().getQuorum() >= partners().size();
   }
@@ -297,8 +310,8 @@ public class RunDefinition {
   }
 
   /**
-   * The ids of this run and of those that it follows from, newest first, as far as {@code all} tell
-   * them.
+   * The ids of this run and of the earlier runs in its series, newest first. Only the definitions
+   * in {@code all} are searched for predecessors.
    */
   public List<String> lineage(List<? extends RunDefinition> all) {
     Map<String, String> earlier = new HashMap<>();
@@ -414,12 +427,15 @@ public class RunDefinition {
     return isLarge() && !isPrivate();
   }
 
-  /** The topic that has the run's whole ledger. Agents always read {@link Topic#ROUNDS}. */
+  /**
+   * The topic that has the run's whole ledger, with its lists of agents. Agents always read {@link
+   * Topic#ROUNDS}.
+   */
   public Topic ledger() {
     return hasShortLedger() ? Topic.ROSTERS : Topic.ROUNDS;
   }
 
-  /** Where a shard is in a topic by shard with so many partitions. */
+  /** The partition that holds a shard, in a topic that is partitioned by shard. */
   public int partitionOf(int shard, int partitions) {
     return LogKeys.shardPartition(id(), shard, partitions);
   }
@@ -444,10 +460,10 @@ public class RunDefinition {
   }
 
   /**
-   * Values in a checkpoint: the parameters, then the moments of the server's optimiser. It takes
-   * its first step in round 0.
+   * Values in a checkpoint: the parameters, then the moments of the server's optimiser. The
+   * optimiser has no moments until round 0 has ended. See also {@link #skipsLongSums}.
    *
-   * @param round starts from the checkpoint
+   * @param round the round that starts from the checkpoint
    */
   public int checkpointValues(int round) {
     int remembered = layout.size() * momentsPerParameter() + (skipsLongSums() ? 1 : 0);
@@ -455,7 +471,8 @@ public class RunDefinition {
   }
 
   /**
-   * Whether a far too long aggregate changes nothing. Checkpoints then end with the usual length.
+   * Whether the model skips an aggregate whose norm is far above the usual norm. Checkpoints then
+   * store the usual norm as their last value.
    */
   public boolean skipsLongSums() {
     return definition.getTraining().getLongSums() != LongSums.TAKE && !hasExactSums();
@@ -524,7 +541,7 @@ public class RunDefinition {
   }
 
   /**
-   * Masks are decided with this quantile of the agents' measured costs, in (0, 1]. Empty if the
+   * The quantile of the agents' measured costs that mask decisions use, in (0, 1]. Empty if the
    * definition's own cost model is used.
    */
   public OptionalDouble fleetQuantile() {

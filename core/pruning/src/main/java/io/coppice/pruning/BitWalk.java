@@ -20,12 +20,12 @@ final class BitWalk {
     this.flip = flip;
   }
 
-  /** Over the set bits below {@code size}. */
+  /** Starts a walk over the set bits below {@code size}. */
   static BitWalk overSet(BitSet bits, int size) {
     return new BitWalk(bits, size, 0);
   }
 
-  /** Over the clear bits below {@code size}. */
+  /** Starts a walk over the clear bits below {@code size}. */
   static BitWalk overClear(BitSet bits, int size) {
     return new BitWalk(bits, size, -1);
   }
@@ -36,7 +36,10 @@ final class BitWalk {
     return start < size;
   }
 
-  /** The bits of the word, ascending. {@link #fill} says how many are valid. */
+  /**
+   * The indices of the current word's matching bits, ascending. {@link #fill} says how many are
+   * valid.
+   */
   int[] indices() {
     return indices;
   }

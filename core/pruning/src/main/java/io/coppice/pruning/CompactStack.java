@@ -67,7 +67,10 @@ public final class CompactStack {
         : Optional.empty();
   }
 
-  /** Notes the places of a tensor's values that are left, and returns the index after them. */
+  /**
+   * Writes the full network's indices of a tensor's kept values into {@link #sources}, from {@code
+   * at} on. Returns the next free position.
+   */
   private int addSources(ParameterTensor tensor, Units units, BitSet kept, int at) {
     int[] rows = units.rows(tensor.layer());
     int length = tensor.size() / rows.length;

@@ -43,11 +43,11 @@ public final class CostModels {
     }
   }
 
-  /** conv2. */
+  /** Measured for the network conv2. */
   private static final Measured FEMNIST =
       new Measured("paper:femnist", 1.2492789765, 0, 7.098850e-6, 1.927325e-7, 1.782308e-7);
 
-  /** conv4. */
+  /** Measured for the network conv4. */
   private static final Measured CELEBA =
       new Measured(
           "paper:celeba",
@@ -58,7 +58,7 @@ public final class CostModels {
           3.7744218545217262e-06,
           0);
 
-  /** vgg11. */
+  /** Measured for the network vgg11. */
   private static final Measured CIFAR10 =
       new Measured(
           "paper:cifar10",
@@ -75,7 +75,7 @@ public final class CostModels {
           2.430023e-7,
           0);
 
-  /** resnet18. */
+  /** Measured for the network resnet18. */
   private static final Measured IMAGENET100 =
       new Measured(
           "paper:imagenet100",
@@ -181,7 +181,7 @@ public final class CostModels {
   }
 
   private static double[] computation(int[] positions, int localSteps) {
-    // Two of the three points are at one position, so the least-squares line runs through their
+    // Both linear layers have one output position, so the least-squares line runs through their
     // mean.
     double[] measured = FEMNIST.secondsPerWeight();
     double linear = (measured[2] + measured[3]) / 2;

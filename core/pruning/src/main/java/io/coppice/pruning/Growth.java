@@ -18,7 +18,7 @@ public final class Growth {
   /** The units to add, as a percentage of their group's size in the full network. */
   private static final int NEW_PERCENT = 30;
 
-  /** Replaces 0 in an active weight. It is too small to change an answer. */
+  /** Replaces 0 in an active weight. It is too small to change a prediction. */
   public static final float ACTIVE_ZERO = 0x1p-40f;
 
   private Growth() {}
@@ -45,8 +45,8 @@ public final class Growth {
   }
 
   /**
-   * Adds outputs whose weights and biases are 0 or {@link #ACTIVE_ZERO}, so that they start silent.
-   * They read what any older output reads.
+   * Adds outputs whose weights and biases are 0 or {@link #ACTIVE_ZERO}, so that they start at
+   * about 0. A new weight is active if any older output reads the same input.
    *
    * @param parameters {@linkplain #marked marked}, in the order of {@code layout}
    * @param wider the tensors of {@code layout}, some with more rows
@@ -74,7 +74,7 @@ public final class Growth {
   /**
    * Puts new units where others were cut: up to 30 % of each group's full size, rounded up to whole
    * blocks of channels. They get ordinary initial weights on both sides, because units that start
-   * silent learn almost nothing.
+   * with zero weights learn almost nothing.
    *
    * @param parameters {@linkplain #marked marked}, in the network's layout order; not changed
    * @param seed of the initial weights

@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 /** Reads a user's JSON file into a record. Fields are in snake case, and required by default. */
 final class JsonFile {
 
-  /** A large layer's weights are a single string. */
+  /** Lifts Jackson's limit on strings, because a large layer's weights are a single string. */
   private static final StreamReadConstraints LONG_STRINGS =
       StreamReadConstraints.builder().maxStringLength(Integer.MAX_VALUE).build();
 

@@ -21,7 +21,7 @@ final class LayerCandidates {
   private int taken;
 
   /**
-   * All weights that are not kept and whose importance per second is above a ratio.
+   * Collects all weights that are not kept and whose importance per second is above a ratio.
    *
    * @param importance of all parameters, in layout order; at least 0
    * @param secondsPerWeight seconds per round for one of these weights, above 0
@@ -39,7 +39,7 @@ final class LayerCandidates {
     for (int i = tensor.offset(); i < tensor.end(); i++) {
       above += isAbove(bits(importance[i]), threshold);
     }
-    // The count includes kept weights. The loop writes one entry beyond the last.
+    // 'above' also counts kept weights. The loop below needs one spare entry at the end.
     this.weights = new long[Math.min(above, total) + 1];
     BitWalk walk = BitWalk.overClear(keep, tensor.size());
     while (walk.next()) {
@@ -110,7 +110,8 @@ final class LayerCandidates {
   }
 
   /**
-   * Takes all weights whose importance per second is above a ratio, and returns their importance.
+   * Moves all weights whose importance per second is above a ratio into {@code keep}. Returns their
+   * total importance.
    */
   double takeAbove(double ratio, BitSet keep) {
     int threshold = threshold(ratio);

@@ -84,7 +84,7 @@ final class MaskGrowth {
   }
 
   /**
-   * Takes candidates as long as it pays.
+   * Activates candidates as long as they raise the importance per second.
    *
    * @param limit growth stops once more weights than this are active
    */

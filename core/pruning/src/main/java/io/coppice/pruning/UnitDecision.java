@@ -16,7 +16,7 @@ import java.util.function.ToDoubleFunction;
 public final class UnitDecision {
 
   /**
-   * What is left.
+   * The outcome of a decision.
    *
    * @param active the units that stay
    * @param cost of the network with them
@@ -60,7 +60,8 @@ public final class UnitDecision {
    * @param maxDecrease largest share of a group's active units that may go, in [0, 1]; one step may
    *     always go
    * @param bound the cost to reach, in the unit of {@code cost}
-   * @param enough at most the bound; savings below this cost count for nothing
+   * @param enough a cost of at most {@code bound}; a cut gets no credit for lowering the cost below
+   *     it
    */
   public static Result decide(
       Units units,

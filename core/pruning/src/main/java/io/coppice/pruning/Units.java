@@ -14,7 +14,8 @@ import java.util.TreeMap;
 
 /**
  * The units of a network: the channels of its convolutions and the neurons of its linear layers.
- * Cutting a unit really shrinks the tensors of the layers that make or read it.
+ * Cutting a unit really shrinks the tensors of the layers that make or read it. A layer
+ * <em>makes</em> its output units, and <em>reads</em> its input units.
  *
  * <p>Some units can only be cut together with others. A residual block adds two values, so the same
  * units must remain in both: they are one unit with two makers. A <em>group</em> is a set of units
@@ -51,7 +52,7 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
   }
 
   /**
-   * Units to choose among.
+   * Units that the same layers make and read, and among which a decision chooses.
    *
    * @param fixed whether all must stay
    * @param channels whether a convolution makes them
@@ -153,10 +154,10 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
    */
   static final class Builder {
 
-    /** By unit, another one that it is the same as; itself if there is none. */
+    /** Each unit's parent in a union-find forest of merged units. A root is its own parent. */
     private final List<Integer> same = new ArrayList<>();
 
-    /** By unit, the first group that it was in. */
+    /** The group in which each unit was created, before any merging. */
     private final List<Integer> groupOf = new ArrayList<>();
 
     private final List<Integer> sameGroup = new ArrayList<>();
@@ -186,7 +187,7 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
     }
 
     /**
-     * A convolution or linear layer.
+     * Adds a convolution or linear layer, and returns its output units.
      *
      * @param prunable if not, masks cannot cut the units that it makes and reads
      */
@@ -208,14 +209,20 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
       return value;
     }
 
-    /** Every unit becomes several neighbouring values. */
+    /**
+     * Returns the units of a flattened value: each channel's unit, repeated {@code positions}
+     * times.
+     */
     int[] flattened(int[] value, int positions) {
       int[] flat = new int[value.length * positions];
       Arrays.setAll(flat, i -> value[i / positions]);
       return flat;
     }
 
-    /** Values of which each is computed from one of both sides. */
+    /**
+     * Merges the units of two values that are combined element by element, as in a residual
+     * addition.
+     */
     int[] joined(int[] a, int[] b) {
       for (int i = 0; i < a.length; i++) {
         int first = root(same, a[i]);

@@ -66,7 +66,7 @@ final class CentralEvaluator extends RunWorker {
     readWhatWasEvaluated();
     RunState state = log.state(run);
     if (state.isOver() && (state.closedRounds() == 0 || evaluated.contains(state.lastRound()))) {
-      return; // its test data may be gone
+      return; // nothing is left to evaluate, and the run's test data may be gone
     }
     try {
       test = run.preprocess(source.get());
@@ -89,14 +89,18 @@ final class CentralEvaluator extends RunWorker {
     return new RunFollower(log, run, FoldDetail.MODEL, start, this);
   }
 
-  /** Rounds are compared with the model that the run began with, even if they were faster. */
+  /**
+   * Whether the initial model still needs its evaluation. It is the baseline for all rounds, even
+   * if some closed before this worker started.
+   */
   private boolean lacksStart() {
     return evaluated.isEmpty() && run.firstRound() == 0 && run.isEvaluated(-1);
   }
 
   /**
-   * The checkpoint that it starts from may be a model that a predecessor did not evaluate. And an
-   * early end makes a round the last one after it was folded.
+   * Evaluates the current model if that is due, in two cases that {@link #folded} misses. A
+   * predecessor may not have evaluated the starting checkpoint. And an early end can make an
+   * already folded round the last one.
    */
   @Override
   void polled() {
@@ -104,7 +108,7 @@ final class CentralEvaluator extends RunWorker {
       evaluateIfDue(follower.fold().nextRound() - 1);
     }
     if (follower.isCaughtUp() && follower.lag() == 0) {
-      LockSupport.parkNanos(POLL.toNanos()); // no round waits for it, so it reads in batches
+      LockSupport.parkNanos(POLL.toNanos()); // read in batches: no round waits for evaluations
     }
   }
 
@@ -151,7 +155,7 @@ final class CentralEvaluator extends RunWorker {
     RoundEvaluated event = EvaluationRecords.toLog(run, round, NAME, result, mask.density(), start);
     writer.begin();
     writer.sendMetric(log.serdes(), event);
-    // In the same transaction: a successor that finds the evaluation need not ask again.
+    // Stop early in the same transaction, so that a successor need not repeat the command.
     patience.take(event).ifPresent(this::finish);
     writer.commit();
     metrics.evaluated(run.id(), event);

@@ -14,11 +14,12 @@ import java.util.stream.IntStream;
 
 /**
  * Notices when a run has not improved for {@code evaluation.patience} rounds, or keeps getting
- * worse. A cut lowers the score for a while, so the comparison starts again after each one.
+ * worse. A cut is a pruning step that clearly lowers the density. It lowers the score for a while,
+ * so the comparison starts again after each one.
  */
 final class EarlyStopping {
 
-  /** Smaller gains are no progress. They may add up, though. */
+  /** The least gain over the best score that counts as progress. Smaller gains may add up to it. */
   private static final double MIN_GAIN = 0.001;
 
   /**
@@ -27,19 +28,24 @@ final class EarlyStopping {
    */
   private static final double MIN_FALL = 0.005;
 
-  /** A model is cut when its density has fallen to this share. */
+  /**
+   * A cut has happened when the density falls below this share of the density at {@link #first}.
+   */
   private static final double CUT = 0.95;
 
   private final TrainingPlan run;
   private final int patience;
 
-  /** Until this round, the model is larger than what the run is for. */
+  /**
+   * The last round of planned pruning. Until then the model is above its target size, so scores are
+   * not compared.
+   */
   private int lastPruning;
 
   /** The best evaluation before the last cut; null if there was none. */
   private MetricsSummary beforeCut;
 
-  /** The first, best and latest evaluation since then; null before the first. */
+  /** The first, best and latest evaluation since the last cut; null before the first. */
   private MetricsSummary first;
 
   private MetricsSummary best;
@@ -58,7 +64,7 @@ final class EarlyStopping {
   /**
    * Takes the next evaluation.
    *
-   * @return why the run should end; empty if it should not, or was told before
+   * @return why the run should end; empty if it should not, or if a reason was already returned
    */
   Optional<String> take(RoundEvaluated evaluated) {
     int round = evaluated.getRound();
@@ -87,7 +93,7 @@ final class EarlyStopping {
   private void noteCut(int round) {
     beforeCut = beforeCut != null && beforeCut.score() > best.score() ? beforeCut : best;
     if (hasPolicy(UnitPruning.NAME)) {
-      // Its schedule leaves room for a late first cut, which is no longer needed.
+      // Unit pruning plans for a late first cut. After a cut, its end can be estimated better.
       int rest = (UnitPruning.DECISIONS - 1) * run.decisions().every();
       lastPruning = Math.min(lastPruning, round - 1 + rest);
     }

@@ -28,14 +28,14 @@ final class PruningMetrics {
     this.registry = registry;
   }
 
-  /** A round was closed in the ledger. */
+  /** Notes that a round was closed in the ledger. */
   void closed(String runId, int round) {
     RunFigures run = run(runId);
     run.closedRound = round;
     run.showBehind();
   }
 
-  /** The model includes a round. */
+  /** Notes that a round was folded into the model. */
   void folded(String runId, int round) {
     RunFigures run = run(runId);
     run.foldedRound = round;
@@ -43,7 +43,7 @@ final class PruningMetrics {
     run.showBehind();
   }
 
-  /** A mask is in the log, from this instance or another. */
+  /** Updates the metrics for a mask that any instance has published. */
   void published(String runId, int version, Mask mask) {
     Meters meters = run(runId).meters;
     meters.set("coppice.mask.version", "The newest mask", version);
@@ -65,7 +65,7 @@ final class PruningMetrics {
         .record(nanos, TimeUnit.NANOSECONDS);
   }
 
-  /** An evaluation is in the log, from this instance or another. */
+  /** Updates the metrics for an evaluation that any instance has published. */
   void evaluated(String runId, RoundEvaluated evaluated) {
     Meters meters = run(runId).meters;
     meters.set("coppice.evaluation.round", "Last evaluated round", evaluated.getRound());

@@ -81,7 +81,8 @@ public final class PruningService extends RunService {
   }
 
   /**
-   * Is ready once the group has assigned this instance its runs, and as long as no work is failing.
+   * The instance is ready once the group has assigned it its runs, and as long as no work is
+   * failing.
    */
   @Override
   public Health health() {

@@ -53,8 +53,8 @@ final class RunPublisher extends RunWorker {
   private static final Logger LOG = LoggerFactory.getLogger(RunPublisher.class);
 
   /**
-   * A new mask comes without a checkpoint if the last one is at most this many rounds old, or as
-   * old as the run allows.
+   * A new mask gets a checkpoint if the last checkpoint is at least this many rounds old. The run's
+   * own checkpoint interval applies if it is shorter.
    */
   private static final int CHECKPOINT_DISTANCE = 10;
 
@@ -72,9 +72,11 @@ final class RunPublisher extends RunWorker {
   private long bytesDownShown;
 
   /**
-   * @param mask the next one
-   * @param decision the policy's; null if initial pruning has proposed the mask
-   * @param cost what it was decided with if that was measured, else null
+   * A mask that waits to be published.
+   *
+   * @param mask the mask for the next round
+   * @param decision the policy's decision; null if initial pruning has proposed the mask
+   * @param cost the measured costs behind the decision; null if costs are not measured
    */
   private record Due(
       RoundClosed closed, Mask mask, PruningDecision decision, CostCoefficients cost) {}
@@ -112,7 +114,10 @@ final class RunPublisher extends RunWorker {
     }
   }
 
-  /** A decider that remembers needs the run from its first round on, until the last decision. */
+  /**
+   * Chooses where folding starts: usually at the newest checkpoint. A policy with memory needs all
+   * rounds, unless that checkpoint is past its last decision.
+   */
   private Start start() {
     if (!decider.remembers()) {
       return Start.NEWEST_CHECKPOINT;
@@ -169,7 +174,7 @@ final class RunPublisher extends RunWorker {
         run.id(),
         parameters.length,
         percent(initial));
-    // Until the follower has read this back it would be published again.
+    // Wait until the follower has read the mask back, or the next poll would publish it again.
     while (!stopped && follower.fold().newestMask() == null) {
       follower.poll(Duration.ofMillis(250));
     }
@@ -327,7 +332,10 @@ final class RunPublisher extends RunWorker {
     }
   }
 
-  /** After a restart, the rounds since the checkpoint are folded again. */
+  /**
+   * Writes an event to {@code metrics}, unless the log has it. Events recur after a restart,
+   * because the rounds since the checkpoint are folded again.
+   */
   private void publishOnce(SpecificRecord event) {
     if (reported == null) {
       reported = new HashSet<>();

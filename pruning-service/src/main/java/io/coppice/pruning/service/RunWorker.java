@@ -26,7 +26,10 @@ import org.slf4j.LoggerFactory;
  */
 abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Listener {
 
-  /** Enough that short runs need not wait for a long one. */
+  /**
+   * How many workers may read history at a time. Several, so that short runs need not wait for a
+   * long one.
+   */
   static final int HISTORY_READERS = 4;
 
   static final Duration POLL = Duration.ofMillis(250);
@@ -64,7 +67,7 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IllegalArgumentException | IllegalStateException e) {
-      // A model of NaN, or missing initial weights. No retry helps, and no round waits any more.
+      // Such as NaN in the model, or missing initial weights. Once the run is over, do not retry.
       RunState state = log.state(run);
       if (!state.isOver() || (e instanceof IllegalStateException && state.closedRounds() > 0)) {
         throw e;
@@ -104,7 +107,8 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
   }
 
   /**
-   * What the transactional id starts with. The id is the run's, so a successor fences this worker.
+   * Names this kind of worker in the transactional id. The id is the same on every instance, so a
+   * successor fences this worker.
    */
   abstract String name();
 

@@ -141,7 +141,10 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
     return faults;
   }
 
-  /** Anybody can compute the digest of a manifest, so what it says is compared with the records. */
+  /**
+   * Returns how the records contradict the manifest's offsets or ledger head; empty if they agree.
+   * An intact manifest may still lie, because anybody can compute its digest.
+   */
   private Optional<String> contradiction() {
     LedgerHead[] head = {null};
     try {
@@ -153,7 +156,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
       }
       Optional<RunDefinition> own = readableRun();
       if (own.isEmpty()) {
-        return Optional.empty(); // nobody finds a run to verify
+        return Optional.empty(); // without a run, there is no ledger to compare
       }
       forEach(
           own.get(),
@@ -170,7 +173,10 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
         LedgerHead.text(head[0]));
   }
 
-  /** Verification says what is wrong with a definition; that is no fault of the manifest. */
+  /**
+   * Returns the bundle's run; empty if its definition is missing or damaged. Verification reports
+   * that, because it is no fault of the manifest.
+   */
   private Optional<RunDefinition> readableRun() {
     try {
       return find(Optional.empty());
@@ -179,7 +185,10 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
     }
   }
 
-  /** A cursor that reaches the end of its file also checks the number of records. */
+  /**
+   * Returns up to {@code most} offsets of a file, starting at {@code from}. Reaching the end of the
+   * file also checks its number of records.
+   */
   private List<Long> offsetsFrom(BundleFile file, long from, int most) {
     try (RecordCursor records = new BundleCursor(directory, file, _ -> true, from)) {
       return Stream.generate(records::next)

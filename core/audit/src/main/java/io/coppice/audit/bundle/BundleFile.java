@@ -25,7 +25,8 @@ public record BundleFile(
     String sha256) {
 
   /**
-   * The partition determines the file's name, so a manifest cannot name files outside the bundle.
+   * Checks that the name follows from topic and partition, so that a manifest cannot name files
+   * outside the bundle.
    */
   public BundleFile {
     checkArgument(

@@ -187,7 +187,10 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
       return head == null || (!head.finished() && round > head.round());
     }
 
-    /** If it has not, later aggregates prove that the ledger was cut off. */
+    /**
+     * Whether the ledger has grown since it was copied. If not, later aggregates are exported as
+     * proof that the ledger was cut off.
+     */
     private boolean ledgerHasGrown() {
       if (grown == null) {
         int partition = LogKeys.runPartition(run.id(), partitions.get(Topic.ROUNDS));

@@ -19,7 +19,7 @@ import io.coppice.schemas.RunFinished;
 public record LedgerHead(int round, String digest, boolean finished) {
 
   /**
-   * The end after one more record.
+   * Returns the ledger's head after one more record.
    *
    * @param head null if no round was closed
    */
@@ -34,7 +34,7 @@ public record LedgerHead(int round, String digest, boolean finished) {
     };
   }
 
-  /** For people; the head may be null. */
+  /** Describes a head for messages. Null means that no round was closed. */
   static String text(LedgerHead head) {
     return head == null
         ? "no closed round"

@@ -41,7 +41,9 @@ public record Explanation(
           .registerModule(
               new SimpleModule().addSerializer(Instant.class, ToStringSerializer.instance));
 
-  /** The explanation with the names of these components. Times are ISO 8601. */
+  /**
+   * Returns the explanation as JSON, with the record components as field names. Times are ISO 8601.
+   */
   public ObjectNode json() {
     return JSON.valueToTree(this);
   }
@@ -190,7 +192,7 @@ public record Explanation(
 
   /** The result of a recomputation. */
   public enum Outcome {
-    /** Bit for bit. */
+    /** The published mask equals the recomputed one, bit for bit. */
     SAME,
     /** The published mask is wrong. */
     DIFFERENT,

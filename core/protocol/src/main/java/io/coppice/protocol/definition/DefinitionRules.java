@@ -35,8 +35,9 @@ import java.util.Optional;
 public final class DefinitionRules {
 
   /**
-   * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
-   * with a lower quorum, so agents and keepers need no limit of their own.
+   * The lowest quorum of partners in a private run. With only two, each could subtract its own
+   * update from the sum and read the other's. Readers ignore definitions with a lower quorum, so
+   * agents and keepers need no limit of their own.
    */
   public static final int MIN_PARTNERS = 3;
 
@@ -90,7 +91,9 @@ public final class DefinitionRules {
     rules.link();
   }
 
-  /** Checks that the log can sum updates of a run's lengths and limits, with its other settings. */
+  /**
+   * Checks that the lengths and limits of a run's updates are in range, and fit its other settings.
+   */
   public static void checkUpdates(RunDefinition run, Findings problems) {
     TrainingRun definition = run.definition();
     UpdateRules updates = run.updateRules();
@@ -175,7 +178,10 @@ public final class DefinitionRules {
         value);
   }
 
-  /** An optional value may be null. */
+  /**
+   * Checks that a value is from {@code low} to {@code high}. Null passes, because a setting may be
+   * optional.
+   */
   private void within(String key, Number value, Number low, Number high) {
     problems.expect(
         value == null
@@ -199,7 +205,10 @@ public final class DefinitionRules {
         List.of(allowed));
   }
 
-  /** Why a run cannot be quantised, as the end of a sentence. */
+  /**
+   * Why {@code encoding.bits} must be 0, as words that follow "it must be 0". Empty if the run can
+   * be quantised.
+   */
   public static Optional<String> againstBits(TrainingRun run, ParameterLayout layout) {
     Encodings encoding = run.getEncoding();
     if (RunDefinition.hasDifferentialPrivacy(run) || RunDefinition.hasExactSums(run)) {

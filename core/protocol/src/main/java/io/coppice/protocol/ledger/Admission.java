@@ -45,7 +45,8 @@ public final class Admission {
   }
 
   /**
-   * Checks a submission alone, without signature, round and sender.
+   * Checks a submission against the run and the round's mask. The caller checks its signature,
+   * round and sender.
    *
    * @param maxWeight the largest weight that the agent has declared ({@code
    *     AgentAccepted.maxWeight})
@@ -67,8 +68,9 @@ public final class Admission {
   }
 
   /**
-   * The algorithm limits the weight, and so does what the agent said when it joined. In a private
-   * run all updates weigh the same, because a weight would reveal how much data the agent has.
+   * Checks an update's weight against the run's limit, and the limit that the agent declared when
+   * it joined. In a private run all updates weigh the same, because a weight would reveal how much
+   * data the agent has.
    */
   private Optional<Fault> weight(UpdateSubmitted submission, long maxWeight) {
     long weight = submission.getWeight();
@@ -94,7 +96,10 @@ public final class Admission {
             weight);
   }
 
-  /** Checks what keepers need to unblind the sum. Their own updates do not have it. */
+  /**
+   * Checks that a private run's update has what keepers need to unblind the sum. Submissions of
+   * keepers, and those of open runs, must have no blinding.
+   */
   private Optional<Fault> blinding(UpdateSubmitted submission) {
     Blinding blinding = submission.getBlinding();
     boolean expected = run.isPrivate() && !run.keepers().contains(submission.getAgentId());
@@ -123,7 +128,10 @@ public final class Admission {
     return Blinder.isEncapsulation(bytes) || (run.mayLackKeepers() && !bytes.hasRemaining());
   }
 
-  /** Agents must sign what they trained from. Keepers sign the list of contributors instead. */
+  /**
+   * Checks that an agent's submission states its basis: what the agent trained from. Keepers sign
+   * the list of contributors instead.
+   */
   private Optional<Fault> basis(UpdateSubmitted submission) {
     Basis basis = submission.getBasis();
     if (basis == null) {
@@ -270,7 +278,10 @@ public final class Admission {
     return Optional.empty();
   }
 
-  /** How many of the checked shards must be in 16 bits. Numbers of two widths have no sum. */
+  /**
+   * How many of the checked shards must be in 16 bits. Shards of different bit widths cannot be
+   * added.
+   */
   private long int16Shards(UpdateChecked check) {
     return check.getShards().stream()
         .filter(shard -> run.encoding(shard.getKind()) == TensorEncoding.INT16)

@@ -6,8 +6,8 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 
 /**
- * Tells one agent from topic {@code rounds} whether it owes an update. With a {@link ShortLedger},
- * it may ask an agent in vain, but it never overlooks a participant.
+ * Tracks whether one agent owes an update, from the events in topic {@code rounds}. With a {@link
+ * ShortLedger}, the agent may send a needless update, but never misses one that is due.
  */
 public final class AgentDuty {
 
@@ -47,7 +47,7 @@ public final class AgentDuty {
     }
   }
 
-  /** Whether the round that was opened last asks the agent, and has no answer from it. */
+  /** Whether the given round asks the agent for an update, and the agent has not answered yet. */
   public boolean owes(int round) {
     return askedRound == round && answeredRound < round;
   }

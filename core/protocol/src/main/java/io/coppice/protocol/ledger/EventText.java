@@ -10,7 +10,7 @@ import io.coppice.schemas.RunStopped;
 import java.util.List;
 import java.util.Locale;
 
-/** Ledger events as sentences. Reasons and names in them can be any text. */
+/** Describes ledger events in sentences. The reasons and names in an event can be any text. */
 public final class EventText {
 
   private EventText() {}

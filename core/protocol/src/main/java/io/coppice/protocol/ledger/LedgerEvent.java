@@ -29,7 +29,8 @@ public sealed interface LedgerEvent {
   record KeeperJoined(KeeperAccepted event) implements LedgerEvent {}
 
   /**
-   * A round asks its participants. It may come again for the open round, with more participants.
+   * A round asks its participants. This event may repeat for the open round, with more
+   * participants.
    */
   record Opened(RoundOpened event) implements LedgerEvent {}
 

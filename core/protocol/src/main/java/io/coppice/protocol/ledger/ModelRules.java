@@ -26,8 +26,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Whether masks, aggregates and checkpoints fit their run. Coordinator, followers and audit agree
- * on it.
+ * Checks that masks, aggregates and checkpoints fit their run. Coordinator, followers and audit all
+ * use these checks.
  */
 public final class ModelRules {
 
@@ -165,7 +165,7 @@ public final class ModelRules {
   /**
    * The first fault of a checkpoint's shard; empty if it is valid.
    *
-   * @param partitions number of partitions of the topics by shard
+   * @param partitions number of partitions of the topics that are partitioned by shard
    */
   public static Optional<Fault> checkpoint(
       RunDefinition run, CheckpointShard shard, int partitions) {
@@ -211,7 +211,10 @@ public final class ModelRules {
             shard.getMaskVersion());
   }
 
-  /** Whether a model can be the start of a round, or the result of the last one. */
+  /**
+   * Whether a round is one of the run's, or the one after the last, which stands for the final
+   * model.
+   */
   private static boolean isStart(RunDefinition run, int round) {
     return round >= run.firstRound() && round <= run.lastRound() + 1;
   }

@@ -19,10 +19,10 @@ import java.util.TreeMap;
  */
 public final class Outliers {
 
-  /** With fewer updates, nobody knows which one is unusual. */
+  /** The fewest updates among which an outlier can be recognised. */
   private static final int MIN_COMPARED = 3;
 
-  /** An update may be this many times as long as the median. */
+  /** The largest allowed norm of an update, as a multiple of the round's median norm. */
   private static final double MAX_OF_MEDIAN = 10;
 
   private Outliers() {}
@@ -38,7 +38,9 @@ public final class Outliers {
     return norms.stream().map(norm -> norm > median ? median / norm : 1).toList();
   }
 
-  /** The factor on a contributor's shards of a kind; 1 unless the round clips them. */
+  /**
+   * The clipping factor by which a contributor's shards are multiplied; 1 if they are not clipped.
+   */
   public static double factor(RoundClosed closed, ShardKind kind, String agentId) {
     if (kind != ShardKind.DELTA || closed.getFactors().isEmpty()) {
       return 1;

@@ -6,16 +6,16 @@ import java.util.stream.IntStream;
 /**
  * A run's shards in one partition: all k with k mod {@code partitions} = {@code first}.
  *
- * @param partitions number of partitions of the topics by shard
+ * @param partitions number of partitions of the topics that are partitioned by shard
  */
 public record PartitionShards(int first, int partitions) {
 
-  /** The inverse of {@link LogKeys#shardPartition}. */
+  /** The shards that a run has in a partition: the inverse of {@link LogKeys#shardPartition}. */
   public static PartitionShards in(String runId, int partition, int partitions) {
     return with(partition - LogKeys.shardPartition(runId, 0, partitions), partitions);
   }
 
-  /** The shards that share a partition with this one. */
+  /** The shards in the same partition as {@code shard}, including {@code shard} itself. */
   public static PartitionShards with(int shard, int partitions) {
     return new PartitionShards(Math.floorMod(shard, partitions), partitions);
   }

@@ -16,10 +16,15 @@ import java.util.Map;
  */
 public record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
 
-  /** Trying an agent takes time. After this many slow ones, the others are probably no faster. */
+  /**
+   * Once this many agents have proved too slow, unmeasured agents are no longer preferred. Trying
+   * them takes time, and they are probably no faster.
+   */
   private static final int MAX_TRIES = 4;
 
   /**
+   * Records the speed that an agent has reported when joining.
+   *
    * @param profile null if the agent has not measured itself
    */
   public void joined(String agentId, CostProfile profile) {
@@ -35,7 +40,7 @@ public record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
     speeds.put(agentId, new CostProfile(seconds, List.of(), 0.0));
   }
 
-  /** An agent that has let the deadline pass comes last. */
+  /** Marks an agent as infinitely slow, so that it is chosen last. */
   public void missedDeadline(String agentId) {
     speeds.put(agentId, new CostProfile(Double.POSITIVE_INFINITY, List.of(), 0.0));
   }

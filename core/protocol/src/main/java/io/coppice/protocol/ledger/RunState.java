@@ -109,7 +109,8 @@ public final class RunState {
   private List<String> silent = List.of();
 
   /**
-   * Holds until the next entry. An overdue round would otherwise scan all agents for each record.
+   * Caches until the next entry that {@link #opening} found no agent to ask. An overdue round would
+   * otherwise scan all agents for each record.
    */
   private boolean isNobodyLeftToAsk;
 
@@ -119,7 +120,7 @@ public final class RunState {
   }
 
   /**
-   * A stored state.
+   * Restores a state from its stored parts.
    *
    * @param agents all agents that have joined, by id
    * @param participants participants of the open round, by id
@@ -191,7 +192,7 @@ public final class RunState {
   }
 
   /**
-   * Who may submit, an agent or a keeper; empty if it has not joined. A keeper has the key of its
+   * The agent or keeper with this id; empty if it has not joined. A keeper has the key of its
    * partner.
    */
   public Optional<Agent> sender(String id) {
@@ -222,7 +223,7 @@ public final class RunState {
     return progress.getVoidRounds() >= MAX_VOID_ROUNDS;
   }
 
-  /** The round that was closed last; the one before the first if none was. */
+  /** The round that was closed last; {@code firstRound() - 1} if no round has closed. */
   public int lastClosedRound() {
     return switch (phase()) {
       case DEFINED, STARTING -> run.firstRound() - 1;
@@ -231,7 +232,9 @@ public final class RunState {
     };
   }
 
-  /** Without initial pruning. A run that ends with none has no model. */
+  /**
+   * The number of closed rounds, not counting initial pruning. A run that ends with 0 has no model.
+   */
   public int closedRounds() {
     return Math.max(0, lastClosedRound() + 1);
   }
@@ -243,13 +246,16 @@ public final class RunState {
 
   /**
    * Digest of the last closed round, or of the run's end, in hexadecimal: it commits to everything
-   * up to there. Empty before the first.
+   * up to there. Empty until one of these events.
    */
   public String seal() {
     return Digests.hex(progress.getLastDigest());
   }
 
-  /** Agents that were silent in a round, if the last event has ended one. */
+  /**
+   * The stragglers of a round, if the last event has fixed that round's contributors; otherwise
+   * empty.
+   */
   public List<String> silent() {
     return silent;
   }
@@ -259,7 +265,7 @@ public final class RunState {
     return phase() == Phase.FINISHING || phase() == Phase.FINISHED;
   }
 
-  // Apply
+  // Applying ledger entries
 
   /**
    * Applies the next ledger entry.
@@ -323,7 +329,7 @@ public final class RunState {
             isExcluded,
             accepted.getSampleCount());
     if (participants.containsKey(id) && before.getMaxWeight() > agent.getMaxWeight()) {
-      // Its update of this round may still follow the old declaration.
+      // Keep the higher limit for this round, because the agent's update may still use it.
       agent.setMaxWeight(before.getMaxWeight());
       agent.setNextMaxWeight(accepted.getMaxWeight());
     }
@@ -380,8 +386,8 @@ public final class RunState {
   }
 
   /**
-   * Why a keeper may not join with these keys; empty if it may. It cannot join while it is present:
-   * with other keys it could not unblind what agents have blinded before.
+   * Why a keeper may not join with these keys; empty if it may. A keeper that is present cannot
+   * join again, because new keys could not unblind earlier updates.
    */
   public Optional<Fault> refusal(String keeper, KeeperKeys keys) {
     if (!run.keepers().contains(keeper)) {
@@ -415,7 +421,10 @@ public final class RunState {
     return without(run.keepers(), progress.getAbsentKeepers());
   }
 
-  /** The keepers that the next opening does without. Agents blind for a round's keepers. */
+  /**
+   * The keepers that the next opening leaves out. A reopened round keeps its keepers, because
+   * agents have already blinded their updates for them.
+   */
   private List<String> absentKeepers() {
     return phase() == Phase.ROUND_OPEN
         ? progress.getAbsentKeepers()
@@ -427,7 +436,10 @@ public final class RunState {
     return names.stream().filter(name -> !unwanted.contains(name)).toList();
   }
 
-  /** Whether a quorum is there, and waits for others that it could do without. */
+  /**
+   * Whether the run is waiting for some partners, although the others would make a quorum. After
+   * {@code privacy.patience}, the coordinator then starts the run or drops the round.
+   */
   public boolean couldContinue() {
     if (run.patience().isEmpty() || isStopped()) {
       return false;
@@ -446,13 +458,16 @@ public final class RunState {
     if (phase() == Phase.UNBLINDING) {
       return answered.size() + returned.size() >= run.leastKeepers();
     }
-    // The round is below its quorum, and cannot take in those who have returned.
+    // The round is below its quorum. Only a new round can ask agents whose keepers have returned.
     List<String> eager = without(askableWithout(List.of()), askableWithout(returned));
     List<String> all = Stream.concat(answered.stream(), eager.stream()).toList();
     return !eager.isEmpty() && all.size() >= quorum() && hasPartners(all);
   }
 
-  /** Zeros would pass for the result of an exact sum. */
+  /**
+   * Whether the current round may close without a sum. Exact sums are never dropped, because their
+   * zeros would look like a real result.
+   */
   private boolean mayDrop() {
     return run.mayLackKeepers()
         && !run.hasExactSums()
@@ -533,10 +548,11 @@ public final class RunState {
         rejected.getRound(),
         id);
     if (reason == RejectReason.BAD_SIGNATURE) {
-      return; // anybody may have sent it in the agent's name
+      return; // anybody may have sent the update in the agent's name
     }
     setMissing(id, false);
-    // Only the other updates show whether one has the right start and size.
+    // An admitted update can still be rejected for its start or norm, because these checks compare
+    // it with the other updates.
     boolean isFinal =
         participant != null
             && participant.getStatus() == Status.ADMITTED
@@ -558,7 +574,10 @@ public final class RunState {
     }
   }
 
-  /** Stores how far a participant is. Only the coordinator knows this before the round closes. */
+  /**
+   * Stores the status of a participant's update. Only the coordinator knows this before the round
+   * closes.
+   */
   public void report(String agentId, Participant report) {
     Status before = participants.put(agentId, report).getStatus();
     Status now = report.getStatus();
@@ -659,7 +678,7 @@ public final class RunState {
     progress.setClosedImportanceShards(closed.getImportanceShards());
   }
 
-  /** Null unless the run has a short ledger. */
+  /** The summary that a closed round must carry; null unless the run has a short ledger. */
   private RoundSummary summary(RoundClosed closed) {
     return run.hasShortLedger() ? ShortLedger.summary(closed) : null;
   }
@@ -807,7 +826,10 @@ public final class RunState {
     return agents.containsKey(agentId) && agents.get(agentId).getExcluded();
   }
 
-  /** The others must be able to go on. */
+  /**
+   * Why an agent may not be excluded; empty if it may. The remaining agents must still make a
+   * quorum.
+   */
   private Optional<Fault> exclusionRefusal(String agentId) {
     if (!agents.containsKey(agentId)) {
       return fault(
@@ -910,7 +932,7 @@ public final class RunState {
     progress.setPhase(Phase.FINISHED);
   }
 
-  // Make
+  // Creating ledger entries
 
   /** Updates that the open round needs to close. */
   public int quorum() {
@@ -919,7 +941,10 @@ public final class RunState {
         : run.definition().getParticipation().getQuorum();
   }
 
-  /** Whether agents belong to enough partners to make a sum of a private run. */
+  /**
+   * Whether these agents belong to at least {@code privacy.quorum} partners. Always true in an open
+   * run.
+   */
   public boolean hasPartners(Collection<String> agentIds) {
     return !run.isPrivate()
         || run.partnersOf(agentIds).size() >= run.definition().getPrivacy().getQuorum();
@@ -962,8 +987,8 @@ public final class RunState {
   }
 
   /**
-   * Agents take turns at initial pruning: first that with the most samples, as its model suits the
-   * others best. The agent that was asked last comes last.
+   * The order in which agents are asked for initial pruning. Agents with more samples come first,
+   * because their models suit the others best. The agent that was asked last comes last.
    */
   public List<String> pruningTurns() {
     Comparator<String> order =
@@ -985,7 +1010,10 @@ public final class RunState {
         .map(SortedMap.Entry::getKey);
   }
 
-  /** An agent sends nothing that its own partner's keeper does not protect. */
+  /**
+   * The askable agents, except those whose partner runs one of these keepers. An agent sends
+   * updates only while its own partner's keeper protects them.
+   */
   private List<String> askableWithout(List<String> keepers) {
     return askable()
         .filter(
@@ -1007,7 +1035,7 @@ public final class RunState {
   /**
    * The entry that closes the open round.
    *
-   * @param contributors in ascending order; none drop the round
+   * @param contributors in ascending order; an empty list drops the round
    * @param aggregatesDigest of the round before; empty for the first round
    * @param deltasDigest of the deltas of the round before, without importance
    * @param voided aggregate shards of the round before whose sum was out of range

@@ -38,7 +38,10 @@ public sealed interface ShardSum {
   /** Adds an update: deltas by weight, uploads as they are. */
   void add(ShardValues values, double weight);
 
-  /** The mean of deltas, or else the sum, in the round's encoding. */
+  /**
+   * The aggregate in the round's encoding: the mean for deltas, and the sum for uploads and exact
+   * sums.
+   */
   ByteBuffer result(RoundClosed closed);
 
   private static ByteBuffer encoded(RoundClosed closed, ShardKind kind, float[] values) {
@@ -106,7 +109,10 @@ public sealed interface ShardSum {
     }
   }
 
-  /** An exact sum. It is never void: zeros would pass for a result, and garbage does not. */
+  /**
+   * An exact sum of 64-bit integers. It stays as it is when out of range, because readers would
+   * mistake zeros for a real result.
+   */
   record Exact(IntegerSum sum) implements ShardSum {
 
     @Override

@@ -24,7 +24,10 @@ public final class ShardValues {
         || encoding == TensorEncoding.INT64;
   }
 
-  /** Whether a record is part of an exact sum. These look the same in open and private runs. */
+  /**
+   * Whether a record is part of an exact sum. Such records have the same encoding in open and
+   * private runs.
+   */
   public static boolean isExact(UpdateShard shard) {
     return shard.getKind() == ShardKind.DELTA && shard.getEncoding() == TensorEncoding.INT64;
   }
@@ -56,7 +59,10 @@ public final class ShardValues {
     return encoding;
   }
 
-  /** The decoded values; only the first ones are the record's. Not for a blinded update. */
+  /**
+   * The decoded values, in a reused array that may be longer than the record. Not valid for a
+   * blinded update.
+   */
   float[] floats() {
     return floats;
   }

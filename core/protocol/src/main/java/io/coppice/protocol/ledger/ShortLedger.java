@@ -13,8 +13,8 @@ import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
- * The copy of a large open run's ledger that its agents read. Its size does not depend on their
- * number. The coordinator writes it with this class, and the audit repeats that.
+ * The copy of a large open run's ledger that its agents read. Its size does not depend on the
+ * number of agents. The coordinator writes it with this class, and the audit repeats that.
  */
 /*
  * Joins and rejections are left out. RoundClosed has a summary in place of its lists. Its digest is
@@ -55,7 +55,7 @@ public final class ShortLedger {
 
   private static RoundOpened shortened(RunState before, RoundOpened opened) {
     if (RunDefinition.isInitialPruning(opened.getRound())) {
-      return opened; // it names one agent
+      return opened; // initial pruning names only one agent
     }
     List<String> asked = opened.getParticipants();
     RoundOpened copy = shallowCopy(opened, new RoundOpened());
@@ -79,7 +79,7 @@ public final class ShortLedger {
     return copy;
   }
 
-  /** Avro's builders would copy the long lists, too. */
+  /** Copies all fields by reference. Avro's builders would make deep copies of the long lists. */
   private static <T extends SpecificRecord> T shallowCopy(T from, T to) {
     from.getSchema().getFields().forEach(field -> to.put(field.pos(), from.get(field.pos())));
     return to;

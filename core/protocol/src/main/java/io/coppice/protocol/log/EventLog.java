@@ -44,7 +44,8 @@ import org.apache.avro.specific.SpecificRecord;
 /**
  * A cluster's log: finds runs and what they hold, and writes definitions and commands.
  *
- * @param ledger what its readers share; empty if each one fetches for itself
+ * @param ledger the cache of definitions and ledgers that readers share; empty if each reader
+ *     fetches for itself
  * @param observer sees every record that its readers return
  */
 public record EventLog(
@@ -82,7 +83,7 @@ public record EventLog(
     return reader(Transport.of(cluster).source(runId));
   }
 
-  /** A reader that stays at the end of the log; see {@link ClusterConfig#forFollowing}. */
+  /** A reader that is tuned to wait for new records; see {@link ClusterConfig#forFollowing}. */
   public LogReader follower() {
     return reader(Transport.of(cluster.forFollowing()).source());
   }
@@ -200,8 +201,8 @@ public record EventLog(
   /**
    * Writes a run's definition to the log, where the services find it.
    *
-   * @param weights the initial weights that the definition names, if it brings its own network, for
-   *     a number of partitions. They and the definition are written together or not at all
+   * @param weights returns the initial weights, given the number of partitions. Called only if the
+   *     definition brings its own network. Weights and definition are written in one transaction
    * @throws IllegalArgumentException if the definition is invalid, or its id is malformed or taken;
    *     then nothing is written
    */
@@ -232,7 +233,8 @@ public record EventLog(
       writer.sendByRun(Topic.RUNS, serdes.runs, id, run);
       since = writer.commit();
     }
-    // A commit returns before readers see its records. The next writer with its id waits for that.
+    // A commit returns before readers see its records. Opening another writer with the same
+    // transactional id waits until they are visible.
     writer(id).close();
     return RunDefinition.stated(run, since);
   }
@@ -245,7 +247,7 @@ public record EventLog(
     return cluster.topicPrefix() + "define." + runId;
   }
 
-  /** Asks a run to stop or resume; see the other method. */
+  /** Sends a run a command that concerns no single agent, such as stop or resume. */
   public void command(String runId, RunAction action, String reason, String issuer)
       throws InterruptedException {
     command(runId, action, "", reason, issuer);
@@ -285,7 +287,7 @@ public record EventLog(
     }
   }
 
-  // What a run has
+  // Reading a run's records
 
   /**
    * Checks that the log still has all evidence of a run.
@@ -329,7 +331,9 @@ public record EventLog(
     return records.state();
   }
 
-  /** A run's present state after its whole ledger. */
+  /**
+   * A run's present state from its whole ledger, which lists the agents even in a large open run.
+   */
   public RunState stateWithAgents(RunDefinition run) {
     RunRecords records = new RunRecords(serdes, run, ignored -> {});
     read(run, run.ledger(), run.since(), records::ledger);
@@ -337,7 +341,8 @@ public record EventLog(
   }
 
   private RunRecords rounds(RunDefinition run) {
-    return new RunRecords(serdes, RunState.ofRounds(run), 1, ignored -> {}); // followers log them
+    // Ignored records are not logged here, because followers log them.
+    return new RunRecords(serdes, RunState.ofRounds(run), 1, ignored -> {});
   }
 
   /** Like {@link #state} for several runs, in their order. Reads the ledgers in one pass. */

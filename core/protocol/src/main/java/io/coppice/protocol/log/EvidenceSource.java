@@ -36,7 +36,8 @@ public interface EvidenceSource extends AutoCloseable {
   }
 
   /**
-   * Passes on those records of a run in a topic whose values have a type, partition by partition.
+   * Passes a run's records in a topic to {@code action}, partition by partition. Skips values that
+   * are not of the given type.
    */
   default <T> void forEach(
       RunDefinition run, Topic topic, Class<T> type, BiConsumer<LogRecord, T> action) {

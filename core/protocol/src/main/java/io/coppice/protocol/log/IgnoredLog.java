@@ -13,13 +13,16 @@ public final class IgnoredLog implements IgnoredRecord.Listener {
 
   private static final Logger LOG = LoggerFactory.getLogger(IgnoredLog.class);
 
-  /** The first records are all logged as warnings. */
+  /** This many ignored records are logged as warnings before sampling starts. */
   private static final int ALL_OF_FIRST = 20;
 
-  /** After that, one warning per this many records. */
+  /** Sampling logs one warning per this many records. */
   private static final int ONE_OF = 1000;
 
-  /** Limits the memory that a flood of garbage takes. */
+  /**
+   * The most positions that are kept to recognise repeats, so that invalid records cannot fill the
+   * memory.
+   */
   private static final int REMEMBERED = 10_000;
 
   private final IgnoredRecord.Listener next;

@@ -9,15 +9,15 @@ public record IgnoredRecord(LogPosition at, Reason reason, String detail) {
 
   /** Why a record is ignored. */
   public enum Reason {
-    /** It does not match the topic's schema. */
+    /** The record does not match the topic's schema. */
     UNDECODABLE,
-    /** It does not belong to the run, or has the wrong key or partition. */
+    /** The record does not belong to the run, or has the wrong key or partition. */
     MISPLACED,
-    /** Its digest does not match its content. */
+    /** The record's digest does not match its content. */
     DIGEST_MISMATCH,
-    /** Its fields contradict each other, the run's definition, or the round they name. */
+    /** The record's fields contradict each other, the run's definition, or the round they name. */
     MALFORMED,
-    /** It cannot follow the records before it. */
+    /** The record cannot follow the records before it. */
     OUT_OF_ORDER,
     /** The log already has a valid record of the same thing. */
     DUPLICATE

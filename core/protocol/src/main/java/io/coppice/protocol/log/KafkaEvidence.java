@@ -25,7 +25,9 @@ public final class KafkaEvidence implements EvidenceSource {
 
   private static final Duration POLL = Duration.ofMillis(100);
 
-  /** Kafka's client alone would wait forever for a silent broker. */
+  /**
+   * How long a cursor waits for a silent broker or relay. Kafka's client alone would wait forever.
+   */
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   private final EventLog log;
@@ -34,10 +36,16 @@ public final class KafkaEvidence implements EvidenceSource {
 
   private final boolean isShared;
 
-  /** For numbers of partitions, and for the cursors if they share a connection. */
+  /**
+   * Looks up partition counts. In {@link #live} evidence, all cursors also read through this
+   * connection.
+   */
   private final Connection common;
 
-  /** All runs. Every cursor has its own connection, so threads may use different ones. */
+  /**
+   * Opens the evidence of all runs. Every cursor has its own connection, so threads may use
+   * different cursors.
+   */
   public KafkaEvidence(EventLog log) {
     this(log, log.runs(), false);
   }
@@ -54,14 +62,15 @@ public final class KafkaEvidence implements EvidenceSource {
   }
 
   /**
-   * A run that continues. A cursor at its end finds newer records after a {@link #refresh}. All
-   * cursors share one connection, so only one thread may use them at a time.
+   * Opens the evidence of one run that is still in progress. A cursor at its end finds newer
+   * records after a {@link #refresh}. All cursors share one connection, so only one thread may use
+   * them at a time.
    */
   public static KafkaEvidence live(EventLog log, RunDefinition run) {
     return new KafkaEvidence(log, List.of(run), true);
   }
 
-  /** From now on, the cursors of a run that continues go up to where the log ends now. */
+  /** Lets the cursors of {@link #live} evidence read up to the present end of the log. */
   public void refresh() {
     common.reader.refreshEnds();
   }
@@ -178,7 +187,8 @@ public final class KafkaEvidence implements EvidenceSource {
     }
 
     /**
-     * A partition whose records nobody has asked for waits, so that they do not fill the memory.
+     * Queues a record for its cursor. Pauses the partition until the cursor needs more, so that
+     * unread records cannot fill the memory.
      */
     private void keep(Entry entry) {
       read.get(new Place(entry.topic(), entry.partition())).add(entry);

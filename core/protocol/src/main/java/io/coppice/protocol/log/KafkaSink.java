@@ -17,7 +17,7 @@ final class KafkaSink implements RecordSink {
   private final ClusterConfig cluster;
   private final KafkaProducer<String, byte[]> producer;
 
-  /** Null before the first record. */
+  /** The result of the latest send; null before the first. */
   private Future<RecordMetadata> last;
 
   KafkaSink(ClusterConfig cluster, Map<String, Object> settings) {

@@ -28,7 +28,7 @@ final class KafkaSource implements RecordSource {
   /** The assigned partitions. They stay assigned, because Kafka would drop what it read ahead. */
   private final Map<TopicPartition, Place> places = new HashMap<>();
 
-  /** What the last fetch has returned. */
+  /** The offsets at which the last fetch ended. A fetch from exactly there needs no seek. */
   private Map<Place, Long> next = Map.of();
 
   KafkaSource(ClusterConfig cluster) {
@@ -45,7 +45,7 @@ final class KafkaSource implements RecordSource {
     return consumer.partitionsFor(cluster.name(topic)).size();
   }
 
-  /** All partitions share a request: on a busy machine, each one takes long. */
+  /** Looks up all partitions together, because each request is slow on a busy machine. */
   @Override
   public Map<Place, Long> offsets(Collection<Place> wanted, long since) {
     Collection<TopicPartition> added = assign(wanted);
@@ -54,8 +54,8 @@ final class KafkaSource implements RecordSource {
     if (since == START) {
       found.putAll(consumer.beginningOffsets(partitions));
     } else {
-      // Ask for the ends first: records written between the two requests then come after them and
-      // are not missed.
+      // Ask for the end offsets first, so that records written between the two requests are not
+      // missed.
       found.putAll(consumer.endOffsets(partitions));
       if (since != END) {
         found.putAll(offsetsForTime(partitions, since));
@@ -64,7 +64,7 @@ final class KafkaSource implements RecordSource {
     // Kafka's client cannot poll while a partition has no position.
     added.forEach(partition -> consumer.seek(partition, found.get(partition)));
     if (!added.isEmpty()) {
-      next = Map.of(); // so the next fetch pauses them
+      next = Map.of(); // makes the next fetch seek, and pause the partitions it does not need
     }
     Map<Place, Long> offsets = new HashMap<>();
     found.forEach((partition, offset) -> offsets.put(places.get(partition), offset));
@@ -84,8 +84,8 @@ final class KafkaSource implements RecordSource {
   }
 
   /**
-   * Must come before any request for offsets: the client logs errors about partitions that are not
-   * assigned.
+   * Adds partitions to the consumer's assignment. Call it before asking for offsets, because the
+   * client logs errors about unassigned partitions.
    *
    * @return the partitions that were not assigned before
    */
@@ -126,7 +126,7 @@ final class KafkaSource implements RecordSource {
     return new Fetched(entries, reached, lag);
   }
 
-  /** Skips the start of a partition if it was deleted: it held only archived runs. */
+  /** Polls the consumer. Skips the deleted start of a partition, which held only archived runs. */
   private ConsumerRecords<String, byte[]> poll(Duration atMost) {
     try {
       return consumer.poll(atMost);

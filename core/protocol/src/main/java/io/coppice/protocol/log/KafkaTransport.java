@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 
-/** The way to brokers that can be reached directly. */
+/** Connects to the log directly at Kafka's brokers, without a relay. */
 record KafkaTransport(ClusterConfig cluster) implements Transport {
 
   @Override
@@ -14,7 +14,10 @@ record KafkaTransport(ClusterConfig cluster) implements Transport {
     return SharedReader.source(cluster).orElseGet(() -> new KafkaSource(cluster));
   }
 
-  /** The client properties may set another time ({@code transaction.timeout.ms}). */
+  /**
+   * Opens a transactional producer. {@code transaction.timeout.ms} in the client properties
+   * overrides {@code longest}.
+   */
   @Override
   public RecordSink sink(String id, Optional<Duration> longest) {
     Map<String, Object> settings = cluster.writer(id);

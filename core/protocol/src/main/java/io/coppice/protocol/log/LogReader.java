@@ -20,6 +20,8 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 public final class LogReader implements AutoCloseable {
 
   /**
+   * A record of the log that is not decoded yet.
+   *
    * @param value raw bytes; null for a tombstone
    */
   public record Entry(
@@ -131,9 +133,10 @@ public final class LogReader implements AutoCloseable {
   }
 
   /**
-   * Skips all of a followed topic but its last transaction, if that has the expected size.
+   * Skips ahead to the last transaction of a followed topic, assuming that it has the expected
+   * size.
    *
-   * @param records of that transaction, by partition
+   * @param records the expected number of records in that transaction, by partition
    * @return whether anything was skipped
    */
   public boolean skipToLast(Topic topic, int[] records) {
@@ -147,7 +150,10 @@ public final class LogReader implements AutoCloseable {
     return hasSkipped;
   }
 
-  /** Whether a record had the last offset of its partition, which a transaction's never has. */
+  /**
+   * Whether a record has the last offset before its partition's known end. Such a record was
+   * written outside a transaction, because no commit marker follows it.
+   */
   public boolean isLast(Entry entry) {
     return entry.offset() == ends.get(new Place(entry.topic(), entry.partition())) - 1;
   }

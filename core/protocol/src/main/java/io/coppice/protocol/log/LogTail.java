@@ -25,16 +25,20 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The newest records of all partitions in memory. So the brokers send each record once, however
- * many readers wait for it.
+ * Keeps the newest records of all partitions in memory. The brokers then send each record once,
+ * however many readers wait for it.
  */
 public final class LogTail {
 
-  /** Holds the aggregates of several rounds of a usual run. */
+  /**
+   * The memory for all topics but {@code updates}. It holds the aggregates of several rounds of a
+   * usual run.
+   */
   private static final long MEMORY_BYTES = 64 << 20;
 
   /**
-   * Keepers read each round's updates. These are most of the log, so they push out nothing else.
+   * The memory for {@code updates}, which keepers read in each round. It is separate, because
+   * updates are most of the log and would evict everything else.
    */
   private static final long UPDATE_BYTES = 8 << 20;
 
@@ -42,10 +46,10 @@ public final class LogTail {
 
   private static final Duration POLL = Duration.ofMillis(500);
 
-  /** What an answer holds, unless a single record is larger. */
+  /** The most bytes of values that one read returns, unless a single record is larger. */
   public static final long ANSWER_BYTES = 4 << 20;
 
-  /** A partition from an offset to its end. */
+  /** The cached records of one partition, from offset {@code from} to just before {@code next}. */
   private static final class Part {
     private final NavigableMap<Long, Entry> entries = new TreeMap<>();
     private long from;
@@ -85,7 +89,10 @@ public final class LogTail {
   private final Window updates = new Window(UPDATE_BYTES);
   private final Window others;
 
-  /** Who waits for which partitions. There may be a thousand, so only those concerned wake up. */
+  /**
+   * Each waiting reader's latch, and the partitions that it waits for. There may be a thousand
+   * readers, so a record wakes only those of its partition.
+   */
   private final Map<CountDownLatch, Set<Place>> waiting = new ConcurrentHashMap<>();
 
   /**
@@ -101,7 +108,7 @@ public final class LogTail {
     others = new Window(memoryBytes);
   }
 
-  /** Adds the partitions that it lacks, from these offsets on. */
+  /** Starts to cache further partitions at these offsets. Known partitions stay as they are. */
   synchronized void extend(Map<Place, Long> from) {
     from.forEach((place, offset) -> parts.computeIfAbsent(place, _ -> new Part(offset)));
   }
@@ -125,7 +132,10 @@ public final class LogTail {
     return next;
   }
 
-  /** Adds what follows, and wakes those who wait for it. */
+  /**
+   * Appends records that were fetched from {@link #next}, and wakes the readers of their
+   * partitions.
+   */
   public synchronized void add(Fetched fetched) {
     fetched
         .entries()
@@ -149,7 +159,10 @@ public final class LogTail {
         });
   }
 
-  /** The objects around a tiny record take many times its bytes. */
+  /**
+   * Estimates a record's memory, including the Java objects around it, which dominate for a tiny
+   * record.
+   */
   private static long memory(Entry entry) {
     return entry.bytes() + ENTRY_BYTES;
   }
@@ -160,7 +173,8 @@ public final class LogTail {
   }
 
   /**
-   * Waits until one of the partitions has something new. It may be only the end of a transaction.
+   * Returns the records from these offsets on, and waits if no partition has advanced. After a
+   * timeout or a mere commit marker, the result has no records.
    *
    * @return empty if some of the records are no longer in memory
    */
@@ -217,7 +231,7 @@ public final class LogTail {
   /**
    * Follows the log until it is stopped.
    *
-   * @param first sees each record before those who wait for it
+   * @param first sees each record before the waiting readers do
    */
   public void follow(RecordSource source, Consumer<Entry> first, BooleanSupplier stopped) {
     while (!stopped.getAsBoolean()) {

@@ -31,7 +31,7 @@ import java.util.Optional;
  * Checks a single record of a run: its place, its digest, and whether it fits the definition.
  * {@link RunState} and {@code ModelFold} check whether it fits the records before it. Immutable.
  *
- * @param shardPartitions number of partitions of the topics by shard
+ * @param shardPartitions number of partitions of the topics that are partitioned by shard
  */
 /*
  * A record that passes may still be forged: anybody with write access to a topic can write
@@ -117,7 +117,10 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     checkSender(submission.getAgentId(), submission.getRound());
   }
 
-  /** Readers keep records of future rounds, so they would keep those of impossible ones forever. */
+  /**
+   * Checks a record's agent id and round. Readers buffer records of future rounds, so they would
+   * keep a record of an impossible round forever.
+   */
   private void checkSender(String agentId, int round) throws UnfitRecordException {
     throwIf(Fault.ofName("Agent id", agentId));
     if (round < RunDefinition.INITIAL_PRUNING_ROUND || round > run.lastRound()) {

@@ -3,7 +3,10 @@ package io.coppice.protocol.log;
 import io.coppice.schemas.Topic;
 import java.util.function.BooleanSupplier;
 
-/** Writes records to a log, wherever it is: all of a transaction, or none. Used by one thread. */
+/**
+ * Writes records to the log, directly or through a relay. A transaction's records become visible
+ * together or not at all. Used by one thread.
+ */
 public interface RecordSink extends AutoCloseable {
 
   /** Number of partitions of a topic. */
@@ -12,8 +15,8 @@ public interface RecordSink extends AutoCloseable {
   void begin();
 
   /**
-   * Begins the transaction of an update. A sink that retries does so while the round is open. Then,
-   * or once it is stopped, {@link #commit} throws a {@link
+   * Begins the transaction of an update. A sink that retries does so while the round is open. Once
+   * the round has closed or {@code stopped} is true, {@link #commit} throws a {@link
    * java.util.concurrent.CancellationException}.
    */
   default void beginUpdate(String runId, int round, BooleanSupplier stopped) {

@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Reads committed records of a log, wherever it is. Keeps no positions. Used by one thread. */
+/**
+ * Reads committed records of the log, directly or through a relay. Keeps no positions. Used by one
+ * thread.
+ */
 public interface RecordSource extends AutoCloseable {
 
   /** For {@link #offsets}: where the partitions begin. */

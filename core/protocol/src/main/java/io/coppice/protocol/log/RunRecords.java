@@ -39,7 +39,7 @@ public final class RunRecords {
 
   /**
    * @param state before the first entry of the ledger that will be read
-   * @param shardPartitions number of partitions of the topics by shard
+   * @param shardPartitions number of partitions of the topics that are partitioned by shard
    * @param ignored gets every record that is skipped
    */
   public RunRecords(
@@ -50,13 +50,18 @@ public final class RunRecords {
     this.state = state;
   }
 
-  /** For readers of the whole ledger, or of none. */
+  /**
+   * Starts from a new state, for callers that read the whole ledger or no ledger. Not for a short
+   * ledger.
+   */
   public RunRecords(
       LogSerdes serdes, RunDefinition run, int shardPartitions, IgnoredRecord.Listener ignored) {
     this(serdes, new RunState(run), shardPartitions, ignored);
   }
 
-  /** For readers that need no topics by shard. */
+  /**
+   * Omits the number of shard partitions, for callers that read neither aggregates nor checkpoints.
+   */
   public RunRecords(LogSerdes serdes, RunDefinition run, IgnoredRecord.Listener ignored) {
     this(serdes, run, 1, ignored);
   }
@@ -66,7 +71,7 @@ public final class RunRecords {
     return state;
   }
 
-  /** The next event of the ledger. */
+  /** Decodes the next ledger entry and applies it to {@link #state}; empty if it is invalid. */
   public Optional<LedgerEvent> ledger(Entry entry) {
     return read(
             entry,
@@ -78,7 +83,7 @@ public final class RunRecords {
         .map(LedgerEvent::of);
   }
 
-  /** The mask of the next version. */
+  /** Decodes a mask; empty if it is invalid or does not have the next version. */
   public Optional<MaskPublished> mask(Entry entry) {
     return read(
         entry,
@@ -117,7 +122,10 @@ public final class RunRecords {
     return metric(entry, _ -> {});
   }
 
-  /** A metric that also passes a check of the caller, who may know the run's classes. */
+  /**
+   * Decodes a metric, and also applies the caller's check, such as a comparison with the run's
+   * class labels.
+   */
   public Optional<MetricEntry> metric(Entry entry, Check<MetricEntry> further) {
     return read(
         entry,
@@ -138,7 +146,10 @@ public final class RunRecords {
     }
   }
 
-  /** Checks use neither disk nor network, so any failure is caused by the record. */
+  /**
+   * Runs a check, and reports any failure as an invalid record. Checks use neither disk nor
+   * network, so only the record can be the cause.
+   */
   private static <T> T checked(T record, Check<T> check) throws UnfitRecordException {
     try {
       check.check(record);
@@ -170,7 +181,7 @@ public final class RunRecords {
   /**
    * A run's definition from {@link Topic#RUNS}; empty if it is invalid.
    *
-   * @param runPartitions number of partitions of the topics by run
+   * @param runPartitions number of partitions of the topics that are partitioned by run
    * @param ignored gets an invalid record
    */
   public static Optional<RunDefinition> definition(

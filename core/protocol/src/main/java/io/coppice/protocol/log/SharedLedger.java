@@ -28,10 +28,13 @@ public final class SharedLedger {
   /** The topics that several parts of an agent read. */
   public static final Set<Topic> TOPICS = Set.of(Topic.RUNS, Topic.ROUNDS);
 
-  /** Readers download what is older for themselves. */
+  /** The memory for shared records. Each reader downloads evicted records for itself. */
   private static final long MEMORY_BYTES = 8 << 20;
 
-  /** A partition that is asked for the first time waits this long for the current fetch. */
+  /**
+   * The longest wait of one shared fetch. A newly requested partition is delayed until that fetch
+   * ends.
+   */
   private static final Duration TURN = Duration.ofMillis(200);
 
   private final ClusterConfig cluster;
@@ -40,7 +43,7 @@ public final class SharedLedger {
 
   private final AtomicInteger readers = new AtomicInteger();
 
-  /** Null until the next fetch. Guarded by {@link #fetching}. */
+  /** The shared connection, which a fetch opens if it is null. Guarded by {@link #fetching}. */
   private RecordSource upstream;
 
   SharedLedger(ClusterConfig cluster) {
@@ -67,6 +70,8 @@ public final class SharedLedger {
   }
 
   /**
+   * Wraps a reader's source, so that it gets {@link #TOPICS} from the shared memory.
+   *
    * @param own answers all questions about offsets, and fetches the other topics
    */
   RecordSource around(RecordSource own) {
@@ -74,7 +79,10 @@ public final class SharedLedger {
     return new Source(own);
   }
 
-  /** Empty if the records are not in memory, and will not be. */
+  /**
+   * Reads shared records, and fetches new ones unless another reader is doing so. Empty if the
+   * caller must fetch the records from its own source.
+   */
   private Optional<Fetched> read(LogTail known, Map<Place, Long> from, Duration atMost)
       throws InterruptedException {
     if (known != tail) {
@@ -85,7 +93,7 @@ public final class SharedLedger {
     if (held.isEmpty() || !held.get().next().equals(from)) {
       return held;
     }
-    // Unlike tryLock(), this never overtakes a thread that waits to forget.
+    // Unlike tryLock(), this never overtakes a thread that waits in forget().
     if (!fetching.tryLock(0, TimeUnit.SECONDS)) {
       return known.read(from, atMost);
     }
@@ -163,14 +171,15 @@ public final class SharedLedger {
     }
 
     /**
-     * A reader cannot wait for both sources at once, so it looks at them in turns. It looks less
-     * often in long rounds, where a delay matters less than CPU time.
+     * How long to wait on the reader's own source before checking the shared records again. A
+     * reader cannot wait for both at once. The pause grows in long rounds, where a delay matters
+     * less than CPU time.
      */
     private Duration pause() {
       return Duration.ofMillis(Math.clamp((System.nanoTime() - lastNews) / 25_000_000, 10, 200));
     }
 
-    /** The last reader closes the connection. */
+    /** Closes this reader's source. The last reader also closes the shared connection. */
     @Override
     public void close() {
       if (!isClosed && readers.decrementAndGet() == 0) {

@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Fetches a log's new records once for all later readers in this process, as a relay does for its
  * partners. Each reader still decodes and checks every record. Readers fetch older records
- * themselves, and all records after this one has failed or was closed.
+ * themselves, and all records after the shared reader has failed or was closed.
  */
 public final class SharedReader implements AutoCloseable {
 
@@ -33,7 +33,10 @@ public final class SharedReader implements AutoCloseable {
   private final LogTail tail;
   private final Thread thread;
 
-  /** Answers questions about offsets. It never fetches, because they would wait for that. */
+  /**
+   * Looks up offsets and partition counts. It never fetches, because a waiting fetch would block
+   * the lookups.
+   */
   private final RecordSource lookups;
 
   private volatile boolean isClosed;
@@ -86,7 +89,10 @@ public final class SharedReader implements AutoCloseable {
     }
   }
 
-  /** Connects to the brokers only when it has to. */
+  /**
+   * One reader's view of the shared records. Opens its own connection only if the shared reader
+   * cannot serve a request.
+   */
   private final class Source implements RecordSource {
     private final ClusterConfig cluster;
     private RecordSource own;

@@ -67,7 +67,7 @@ public final class TransactionalWriter implements AutoCloseable {
     sink.beginUpdate(runId, round, stopped);
   }
 
-  /** Adds a record of a topic by run to the transaction. */
+  /** Adds a record to the transaction, in the run's partition of a topic. */
   public <T extends SpecificRecord> void sendByRun(
       Topic topic, RecordSerde<T> serde, String key, T record) {
     send(topic, LogKeys.runPartition(runId, partitions(topic)), serde, key, record);
@@ -79,9 +79,10 @@ public final class TransactionalWriter implements AutoCloseable {
   }
 
   /**
-   * Asks to join the run, with one sample of weight 1.
+   * Adds a request to join the run to the transaction. Sample count and maximum weight default to
+   * 1.
    *
-   * @param details changes that, or adds more
+   * @param details may override these defaults, and set other fields
    */
   public void sendJoin(
       LogSerdes serdes, String name, ByteBuffer key, Consumer<AgentJoined.Builder> details) {
@@ -91,7 +92,7 @@ public final class TransactionalWriter implements AutoCloseable {
     sendByRun(Topic.AGENTS, serdes.agents, LogKeys.agent(runId, name), joined.build());
   }
 
-  /** Adds a record of a topic by shard to the transaction. */
+  /** Adds a record to the transaction, in a shard's partition of a topic. */
   public <T extends SpecificRecord> void sendByShard(
       RunDefinition run, Topic topic, RecordSerde<T> serde, String key, int shard, T record) {
     send(topic, run.partitionOf(shard, partitions(topic)), serde, key, record);

@@ -6,12 +6,12 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.ServiceLoader;
 
-/** A way to the log: Kafka's own protocol, or the HTTPS address of a relay. */
+/** Connects to the log, either with Kafka's own protocol or over HTTPS through a relay. */
 public interface Transport {
 
   /**
-   * Opens the way through a relay. It is a service, because the relay's client builds on this
-   * package.
+   * Opens a transport through a relay. {@link ServiceLoader} finds the implementation, because the
+   * relay's client depends on this package.
    */
   interface Relays {
     Transport open(ClusterConfig cluster);
@@ -35,7 +35,7 @@ public interface Transport {
   /**
    * @param id must be the same after a restart. A new sink with this id fences the old one and
    *     aborts its open transaction
-   * @param longest transactions may take; empty for the usual time
+   * @param longest the timeout of a transaction; empty for the default
    */
   RecordSink sink(String id, Optional<Duration> longest);
 

@@ -6,7 +6,7 @@ import java.util.Locale;
 /** A record is invalid; readers skip it. */
 public final class UnfitRecordException extends Exception {
 
-  /** A record can put megabytes into a message. */
+  /** Longer messages are cut, because a message may quote megabytes from an invalid record. */
   private static final int MAX_DETAIL_CHARS = 500;
 
   private final Reason reason;

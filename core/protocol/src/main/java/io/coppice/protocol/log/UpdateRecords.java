@@ -20,7 +20,7 @@ import java.util.List;
  * The records of one update.
  *
  * @param shards in the order of the submission's digests
- * @param submission names them, and is signed
+ * @param submission the signed statement that lists the shards' digests
  */
 public record UpdateRecords(
     RunDefinition run, List<UpdateShard> shards, UpdateSubmitted submission) {
@@ -33,8 +33,8 @@ public record UpdateRecords(
   /**
    * Cuts an update into shards.
    *
-   * @param statement the submission without shards and signature; it is completed
-   * @param key signs it
+   * @param statement the submission without shards and signature; this method sets both
+   * @param key signs the submission
    */
   public static UpdateRecords of(
       RunDefinition run,
@@ -110,7 +110,9 @@ public record UpdateRecords(
     writer.sendByRun(Topic.SUBMISSIONS, serdes.submissions, runId, submission);
   }
 
-  /** Starts a statement without figures of training. {@link #of} adds shards and signature. */
+  /**
+   * Starts a submission whose training loss and time are 0. {@link #of} adds shards and signature.
+   */
   public static UpdateSubmitted.Builder statement(RunDefinition run, int round, String sender) {
     return UpdateSubmitted.newBuilder()
         .setRunId(run.id())

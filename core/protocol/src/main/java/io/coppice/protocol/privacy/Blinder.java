@@ -20,7 +20,10 @@ public final class Blinder {
   private final RunDefinition run;
   private final int round;
 
-  /** Lives as long as the pads, so that no pad hides two roundings of a shard. */
+  /**
+   * Seeds stochastic rounding. It is fixed for this update, so that one pad never hides two
+   * different roundings of a shard.
+   */
   private final long roundingSeed = new SecureRandom().nextLong();
 
   private final List<PadSecret> secrets = new ArrayList<>();

@@ -72,7 +72,7 @@ final class DhKem {
         extracted, "Generic", length, SUITE, ascii("shared_secret"), encapsulation, recipient);
   }
 
-  /** The point is the end of a key's X.509 encoding. */
+  /** Extracts the curve point, which is the last 32 bytes of a key's X.509 encoding. */
   private static byte[] point(PublicKey key) {
     byte[] der = key.getEncoded();
     return Arrays.copyOfRange(der, der.length - BYTES, der.length);

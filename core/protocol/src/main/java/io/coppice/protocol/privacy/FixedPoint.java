@@ -10,24 +10,24 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
- * Converts the values of a private run to whole numbers. Random numbers only cancel exactly in a
- * sum that wraps.
+ * Converts the values of a private run to whole numbers. Pads cancel exactly only in modular
+ * integer arithmetic.
  *
  * @param unit the value of the number 1, a power of two
  * @param bytesPerValue 2, 4 or 8
  */
 public record FixedPoint(double unit, int bytesPerValue) {
 
-  /** Uploads span many orders of magnitude, so they get 64 bits. */
+  /** The unit of uploads. They span many orders of magnitude, so they get 64 bits. */
   private static final double UPLOAD_UNIT = 0x1p-32;
 
   /**
-   * With differential privacy, an agent's numbers stay below 2^24. So a float holds them without
-   * rounding.
+   * With differential privacy, the unit leaves room for at least this many agents. Each agent's
+   * numbers then stay below 2^24, so a float holds them without rounding.
    */
   private static final int EXACT_SHARES = 64;
 
-  /** Exact sums have whole numbers already. */
+  /** The conversion for exact sums, whose values are whole numbers already. */
   public static final FixedPoint EXACT = new FixedPoint(1, Long.BYTES);
 
   /** The conversion for a round of a run. */
@@ -49,8 +49,8 @@ public record FixedPoint(double unit, int bytesPerValue) {
   }
 
   /**
-   * The largest number in a sum. It leaves half of all numbers unused, so a sum in which random
-   * numbers remain is out of range.
+   * The largest magnitude of a valid sum. Half of all numbers lie beyond it, so a sum in which pads
+   * remain is recognised as out of range.
    */
   public long limit() {
     return limitOf(bytesPerValue);
@@ -61,12 +61,13 @@ public record FixedPoint(double unit, int bytesPerValue) {
   }
 
   /**
-   * With 16 bits the range shrinks with the learning rate, or rounding would drown late updates.
+   * The range of an agent's 16-bit values in a round. It decays with the learning rate, because
+   * rounding would otherwise drown the small updates of late rounds.
    */
   private static double range(RunDefinition run, int round) {
     double range = run.definition().getPrivacy().getRange();
     double decay = run.definition().getTraining().getLearningRateDecay();
-    // Unlike a power, products have the same bits in every language.
+    // Unlike pow(), repeated multiplication gives the same bits in every language.
     for (int r = 0; r < round; r++) {
       range *= decay;
     }
@@ -87,7 +88,8 @@ public record FixedPoint(double unit, int bytesPerValue) {
   }
 
   /**
-   * The exact values of an agent's whole numbers in a run with differential privacy.
+   * Clips an agent's whole numbers to {@code privacy.range}, and converts them to floats without
+   * rounding. For runs with differential privacy.
    *
    * @param clipped is told how many were cut to the run's range, if any
    */

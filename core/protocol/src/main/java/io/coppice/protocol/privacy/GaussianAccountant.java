@@ -19,7 +19,10 @@ public final class GaussianAccountant {
 
   private GaussianAccountant() {}
 
-  /** The square of mu that one round of a run spends. */
+  /**
+   * The privacy loss of one round, as mu squared. Mu is the sensitivity divided by the noise's
+   * standard deviation.
+   */
   public static double muSquaredPerRound(RunDefinition run) {
     return muSquared(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();
   }
@@ -31,19 +34,19 @@ public final class GaussianAccountant {
         + (statistics == null ? 0 : muSquared(statistics));
   }
 
-  /** The longest vector that a record may add to a round's sum, in units. */
+  /** The largest norm that a record may add to a round's sum, in {@link FixedPoint} units. */
   public static double sensitivity(RunDefinition run, int round) {
     return run.sensitivity(round) / FixedPoint.deltaUnit(run);
   }
 
-  /** The deviation of the noise that each keeper adds, in units. */
+  /** The standard deviation of the noise that each keeper adds, in {@link FixedPoint} units. */
   public static double deviation(RunDefinition run, int round) {
     return sensitivity(run, round) / Math.sqrt(muSquaredPerRound(run));
   }
 
   /**
    * Room for the noise of all keepers in a sum: at least eight deviations, because mu is at least
-   * epsilon / 5. It has no function whose last bit could differ between programs.
+   * epsilon / 5. The formula avoids functions whose last bit could differ between programs.
    */
   static double room(RunDefinition defined) {
     TrainingRun run = defined.definition();
@@ -81,7 +84,10 @@ public final class GaussianAccountant {
     return (int) Math.ceil(100 * rightGuesses(muSquared)) + " %";
   }
 
-  /** Bisects. The condition holds for all larger numbers, too. */
+  /**
+   * Finds by bisection the least number that meets a condition. The condition must hold for all
+   * larger numbers, too.
+   */
   private static double least(DoublePredicate holds) {
     double low = 0;
     double high = 0x1p20;
@@ -96,7 +102,10 @@ public final class GaussianAccountant {
     return high;
   }
 
-  /** F(-a) - e^epsilon F(-a - mu), written so that nothing overflows. */
+  /**
+   * The delta that mu guarantees at an epsilon: F(-a) - e^epsilon F(-a - mu), rearranged to avoid
+   * overflow. F is the standard normal distribution function, and a = epsilon / mu - mu / 2.
+   */
   private static double delta(double mu, double epsilon) {
     double a = epsilon / mu - mu / 2;
     return tail(a) - density(a) * millsRatio(a + mu);

@@ -11,7 +11,10 @@ final class Hkdf {
 
   private static final int KEY_BYTES = 32;
 
-  /** Searching the security providers takes longer than deriving a key. */
+  /**
+   * One instance per thread, because searching the security providers takes longer than deriving a
+   * key.
+   */
   private static final ThreadLocal<KDF> INSTANCE = new ThreadLocal<>();
 
   private Hkdf() {}

@@ -18,8 +18,8 @@ import javax.crypto.SecretKey;
 
 /**
  * Gives an agent and a keeper a shared secret without an answer from the keeper. It combines
- * DHKEM(X25519, HKDF-SHA256) of RFC 9180 with ML-KEM-768 of FIPS 203, and is secure if one of them
- * is: the log is kept forever, and a future quantum computer may break X25519.
+ * DHKEM(X25519, HKDF-SHA256) of RFC 9180 with ML-KEM-768 of FIPS 203, and is secure if either is.
+ * The log is kept forever, and a future quantum computer may break X25519.
  */
 final class HybridKem {
 
@@ -43,7 +43,7 @@ final class HybridKem {
 
   private record Encoded(String algorithm, ByteBuffer der) {}
 
-  /** An agent uses the same keys in every round. */
+  /** Caches parsed public keys, because an agent uses the same keys in every round. */
   private static final Map<Encoded, PublicKey> KEYS = Caches.lru(256);
 
   private HybridKem() {}

@@ -17,7 +17,9 @@ final class PadSecret {
 
   private static final IvParameterSpec COUNTER_FROM_ZERO = new IvParameterSpec(new byte[16]);
 
-  /** Finding a cipher takes longer than the pad of a small model. */
+  /**
+   * One cipher per thread, because looking it up takes longer than generating a small model's pad.
+   */
   private static final ThreadLocal<Cipher> CIPHER = new ThreadLocal<>();
 
   private final SecretKey secret;
@@ -68,7 +70,7 @@ final class PadSecret {
 
   /**
    * A secret of the keeper alone, for the noise of one sum. It is the same after a crash. Otherwise
-   * the mean of two answers would have less noise.
+   * an attacker could average two unblindings of one sum to reduce the noise.
    *
    * @param sum a digest of everything that makes the sum
    */

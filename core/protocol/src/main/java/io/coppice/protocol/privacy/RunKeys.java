@@ -42,7 +42,10 @@ public record RunKeys(KeyPair x25519, KeyPair mlKem) {
         && isUsable(keys);
   }
 
-  /** Some well-formed keys fail only when they are used. No agent could then blind its update. */
+  /**
+   * Whether a trial encapsulation with these keys succeeds. Some well-formed keys fail only in use,
+   * and no agent could then blind its update.
+   */
   public static boolean isUsable(KeeperKeys keys) {
     try {
       HybridKem.encapsulate(keys);

@@ -6,8 +6,8 @@ import io.coppice.schemas.MaskPublished;
 import java.nio.ByteBuffer;
 
 /**
- * The model that a round's training starts from. Agents sign its digest, and keepers compare it:
- * from a model that somebody has crafted, a sum of updates can show single images.
+ * The model that a round's training starts from. Agents sign its digest, and keepers compare the
+ * digests. With a maliciously crafted model, a sum of updates could reveal single images.
  */
 public final class StartModel {
 

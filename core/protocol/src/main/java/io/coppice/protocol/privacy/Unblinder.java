@@ -12,9 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A keeper's part of a round's sum: minus the pads that it shares with the contributors. The parts
- * of all keepers together unblind the sum, and nothing else. With {@code privacy.epsilon}, each
- * part also has all the noise that the guarantee needs.
+ * A keeper's part of a round's sum: the negated sum of the pads that it shares with the
+ * contributors. The parts of all keepers together unblind the sum, and nothing else. With {@code
+ * privacy.epsilon}, each part also has all the noise that the guarantee needs.
  */
 public final class Unblinder {
 
@@ -28,7 +28,7 @@ public final class Unblinder {
   private final List<PadSecret> secrets = new ArrayList<>();
 
   /**
-   * @param keeper whose part it is
+   * @param keeper the keeper's name
    * @param keys its private keys
    * @param published its keys as the log has them
    * @param list digest of the list of contributors
@@ -61,11 +61,11 @@ public final class Unblinder {
               keys,
               encapsulation));
     } catch (GeneralSecurityException e) {
-      // Nothing to subtract.
+      // An invalid encapsulation gives no pad to subtract.
     }
   }
 
-  /** The part for a shard of so many values. */
+  /** Computes the keeper's part for a shard of {@code count} values. */
   public ByteBuffer part(ShardKind kind, int shard, int count) {
     int bytesPerValue = FixedPoint.of(run, round, kind).bytesPerValue();
     IntegerSum sum = new IntegerSum(count, bytesPerValue);
@@ -82,7 +82,10 @@ public final class Unblinder {
     return sum.toBytes();
   }
 
-  /** Normal numbers by the method of Box and Muller. Such runs have no shards but deltas. */
+  /**
+   * Draws a delta shard's Gaussian noise with the Box-Muller method. Runs with noise have no
+   * uploads.
+   */
   private long[] noise(int shard, int count) throws GeneralSecurityException {
     ByteBuffer random =
         PadSecret.ofKeeper(keys, ContentDigest.ofValues("Noise", definition, round, list))

@@ -29,7 +29,7 @@ public final class Voucher {
     return partner + "-agent";
   }
 
-  /** A partner's agent, which has the partner's own key. The partner vouches for it for a year. */
+  /** Vouches for a year for the agent that uses the partner's own key. */
   public static TrustedKey agentOf(String partner, KeyPair key) {
     return sign(
         agentOf(partner),

@@ -41,7 +41,7 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
     Proxy.allowPasswords();
   }
 
-  /** Its place in the cache. */
+  /** The file's path in the cache, whether or not it exists yet. */
   public Path path() {
     String cache = environment.getOrDefault("XDG_CACHE_HOME", "");
     String home = environment.getOrDefault("HOME", System.getProperty("user.home"));
@@ -130,7 +130,10 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
     }
   }
 
-  /** Each process writes a part of its own, so several may download at once. */
+  /**
+   * Stores the content in the cache, and returns it. Each process writes its own temporary file, so
+   * several may download at once.
+   */
   private byte[] keep(byte[] content) {
     Path directory = path().getParent();
     try {

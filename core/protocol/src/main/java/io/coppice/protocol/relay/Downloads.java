@@ -19,8 +19,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Gets the values that an index names: from the cache, or else from the relay. A broken download
- * resumes at its last byte. Readers that want the same value wait for the first of them.
+ * Gets the large values that a {@link Wire.Index} lists only by digest, from the cache or the
+ * relay. A broken download resumes at its last byte. Readers that want the same value share one
+ * download.
  */
 final class Downloads {
 
@@ -33,7 +34,10 @@ final class Downloads {
     this.relay = relay;
   }
 
-  /** The records with their values; empty if the log has lost one since it made the index. */
+  /**
+   * Returns an index's records with all their values; empty if the log has lost one of them
+   * meanwhile.
+   */
   Optional<Fetched> complete(Index index) throws InterruptedException {
     Map<String, byte[]> values = new HashMap<>();
     List<Named> missing = readCache(index.named(), values);
@@ -57,7 +61,10 @@ final class Downloads {
     return Optional.of(new Fetched(entries, index.fetched().next(), index.fetched().lag()));
   }
 
-  /** Returns what is still incomplete. */
+  /**
+   * Puts the cached bytes into {@code values} by digest, and returns the values that are still
+   * incomplete.
+   */
   private List<Named> readCache(List<Named> wanted, Map<String, byte[]> values) {
     Set<String> seen = new HashSet<>();
     List<Named> missing = new ArrayList<>();
@@ -121,7 +128,7 @@ final class Downloads {
                   first.place(),
                   first.offset());
             }
-            value = new byte[0]; // its start may be from a damaged file
+            value = new byte[0]; // start over: the cached prefix may be damaged
             missing.add(first);
           }
         }
@@ -132,7 +139,10 @@ final class Downloads {
     return true;
   }
 
-  /** Only the first value can resume. A killed process loses the answer, so that stays small. */
+  /**
+   * Builds the request for the next missing values, of which only the first may resume midway. The
+   * batch is small, because a killed process loses the response in flight.
+   */
   private static Request request(List<Named> missing, Map<String, byte[]> values) {
     List<String> at = new ArrayList<>();
     long bytes = 0;

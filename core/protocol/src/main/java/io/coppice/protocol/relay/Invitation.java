@@ -26,10 +26,10 @@ import java.util.Optional;
 import java.util.Properties;
 
 /**
- * What an operator gives a partner: where the relay is, and a key that the relay takes once. With
- * it the partner signs its own new key. So the relay need not know a secret.
+ * What an operator gives a partner: where the relay is, and a single-use key. The partner signs its
+ * own new key with that key, so the relay need not store a secret.
  *
- * @param expires the last day on which the relay takes it, in UTC
+ * @param expires the last day on which the relay accepts the invitation, in UTC
  * @param certificate as in {@link Membership}
  */
 public record Invitation(
@@ -57,7 +57,7 @@ public record Invitation(
     try (Reader reader = Files.newBufferedReader(file)) {
       properties.load(reader);
       byte[] secret = Base64.getDecoder().decode(properties.getProperty("secret", ""));
-      // They name a directory and become lines of a file, so nothing else may be in them.
+      // Validate the fields, because they become a directory name and lines of a file.
       String partner = required(properties, "partner");
       LogKeys.checkName("Partner", partner);
       Optional<String> certificate = Optional.ofNullable(properties.getProperty("certificate"));
@@ -86,7 +86,7 @@ public record Invitation(
     WholeFile.writeSecret(file, text().getBytes(UTF_8));
   }
 
-  /** The content of its file, with the secret. */
+  /** The text of the invitation's file, including the secret key. */
   public String text() {
     String key = Base64.getEncoder().encodeToString(secret.getEncoded());
     return TEXT.formatted(partner, expires, address, key)
@@ -94,11 +94,11 @@ public record Invitation(
   }
 
   /**
-   * Gives the relay the partner's key, which counts from now on.
+   * Registers the partner's key with the relay, which uses up the invitation.
    *
    * @param agent the partner's agent, which has the same key
    * @throws RelayException if the relay refuses
-   * @throws UserError if it does not answer yet
+   * @throws UserError if the relay does not answer yet
    */
   public void redeem(Membership member, TrustedKey agent) {
     String line = TrustedKeysFile.line(agent);
@@ -118,9 +118,9 @@ public record Invitation(
   }
 
   /**
-   * What the invitation's key signs.
+   * The digest that the invitation's key signs in {@link #redeem}.
    *
-   * @param agent its line, as in files of trusted keys
+   * @param agent the agent's line, as in files of trusted keys
    */
   public static ByteBuffer redeemed(String address, String agent) {
     return ContentDigest.ofValues("RelayInvitation", address, agent);

@@ -16,8 +16,8 @@ import javax.crypto.spec.PBEKeySpec;
  * Five words for a public key, to compare by phone.
  *
  * <p>They have 50 bits. The hash is slow on purpose, so nobody can search for another key with the
- * same words. Each partner has words of its own: one phrase for all keys would let the operator
- * search for two lists of keys with the same phrase, which is far easier.
+ * same words. Each partner has words of its own. With one phrase for all keys, the operator would
+ * only need two colliding lists, which is far easier.
  */
 public final class KeyWords {
 

@@ -53,7 +53,7 @@ public record Membership(
         Optional.ofNullable(properties.get(PROXY)));
   }
 
-  /** Reads a file with {@link #lines}. The path of the key may be relative to it. */
+  /** Reads a file in the format of {@link #lines}. The key's path may be relative to that file. */
   public static Membership read(Path file) {
     ClientConfigFile config = ClientConfigFile.read(file);
     String address = config.kafka().getOrDefault("bootstrap.servers", "");
@@ -62,7 +62,7 @@ public record Membership(
         address, found.partner, file.resolveSibling(found.keyFile), found.certificate, found.proxy);
   }
 
-  /** The inverse of {@link #of}. */
+  /** The configuration that reaches the log through the relay: the inverse of {@link #of}. */
   public ClusterConfig cluster() {
     return new ClusterConfig(
         address, address, ClusterConfig.DEFAULT_TOPIC_PREFIX, properties(), Map.of());
@@ -104,9 +104,9 @@ public record Membership(
   }
 
   /**
-   * What a partner signs to log in. It names the relay, so another one cannot use the signature.
+   * What a partner signs to log in. It names the relay, so another relay cannot use the signature.
    *
-   * @param challenge a relay takes it once
+   * @param challenge a single-use value from the relay
    */
   public static ByteBuffer login(String address, String partner, String challenge) {
     return ContentDigest.ofValues("RelayLogin", address, partner, challenge);

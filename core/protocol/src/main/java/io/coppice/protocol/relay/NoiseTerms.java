@@ -9,7 +9,8 @@ import java.util.Optional;
  * runs, never from the data. Partners enforce their terms themselves.
  *
  * @param limit the epsilon of all runs together; infinite for no limit
- * @param spent the square of mu that counts against the limit of each person, new ones included
+ * @param spent the privacy loss so far, as mu squared (see {@code GaussianAccountant}), that counts
+ *     against the limit of each person, new ones included
  * @param isPerPerson whether further runs count only for the people who are in them
  */
 public record NoiseTerms(Need need, double limit, double spent, boolean isPerPerson) {
@@ -25,7 +26,7 @@ public record NoiseTerms(Need need, double limit, double spent, boolean isPerPer
     UNANSWERED
   }
 
-  /** Empty for any other text than that of {@link #text}. */
+  /** Parses the result of {@link #text}; empty for any other text. */
   public static Optional<NoiseTerms> parse(String text) {
     String number = "\\d{1,9}\\.\\d+";
     if (!text.matches(

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** Tells what a slow transfer is, and how long it may take. Quick ones stay unmentioned. */
+/** Reports the progress and remaining time of a slow transfer. Quick transfers are not reported. */
 final class Progress {
 
   private static final long FIRST = Duration.ofSeconds(10).toNanos();

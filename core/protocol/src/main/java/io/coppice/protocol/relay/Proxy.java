@@ -40,7 +40,10 @@ record Proxy(String host, int port, Optional<String> credentials) {
     return url(environment, host).map(url -> parse("HTTPS_PROXY", url));
   }
 
-  /** The address that the environment has for a host. */
+  /**
+   * The proxy's URL from {@code HTTPS_PROXY}; empty if that is unset, or {@code NO_PROXY} covers
+   * the host.
+   */
   static Optional<String> url(Map<String, String> environment, String host) {
     if (variable(environment, "NO_PROXY").filter(list -> isExcepted(host, list)).isPresent()) {
       return Optional.empty();
@@ -71,7 +74,7 @@ record Proxy(String host, int port, Optional<String> credentials) {
             Optional.ofNullable(uri.getRawUserInfo()).map(Proxy::basic));
       }
     } catch (IllegalArgumentException e) {
-      // Same message as for another scheme, below. It must not show the password.
+      // Use the error below, because this exception's message may show the password.
     }
     throw UserError.badInput(
         where + " is not the address of a proxy; write it like http://user:password@proxy:3128.");
@@ -86,7 +89,7 @@ record Proxy(String host, int port, Optional<String> credentials) {
     return InetSocketAddress.createUnresolved(host, port);
   }
 
-  /** Without the password. */
+  /** Returns host and port, but never the password. */
   @Override
   public String toString() {
     return host + ":" + port;

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  */
 final class RecordCache {
 
-  /** Beside the partner's key. */
+  /** The name of the cache's directory, which is beside the partner's key file. */
   static final String DIRECTORY = "record-cache";
 
   static final long MAX_BYTES = 1_000_000_000;
@@ -31,7 +31,7 @@ final class RecordCache {
   private final Path directory;
   private final long mostBytes;
 
-  /** Bytes that may be written before the next look at the directory. */
+  /** Bytes that may be written before the next {@link #trim}. */
   private long room;
 
   private boolean hasFailed;
@@ -41,7 +41,10 @@ final class RecordCache {
     this.mostBytes = mostBytes;
   }
 
-  /** The verified value, or else an unverified start of it, which may be empty. */
+  /**
+   * Returns a cached value after checking its digest, or the unverified prefix of an incomplete
+   * download. Empty if the file is missing or damaged.
+   */
   byte[] read(Named value) {
     Path file = directory.resolve(value.digest());
     try (InputStream in = Files.newInputStream(file)) {
@@ -55,7 +58,7 @@ final class RecordCache {
     }
   }
 
-  /** Keeps a value or its start, if the disk allows that. */
+  /** Stores a value, or the prefix that has arrived so far. A disk failure throws no exception. */
   synchronized void write(String digest, byte[] bytes) {
     try {
       Files.createDirectories(directory);
@@ -74,7 +77,8 @@ final class RecordCache {
   }
 
   /**
-   * Deletes the least recently used. The cache takes at most a quarter of the space that is free.
+   * Deletes the least recently used files. The cache takes at most a quarter of the space that is
+   * free.
    */
   private void trim() {
     record Kept(File file, long used, long bytes) {}

@@ -29,8 +29,8 @@ import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 
 /**
- * Sends requests to a relay, also through a proxy. Each request can be repeated, so this repeats
- * all that get no answer: proxies and servers close connections as they like. Safe for use by many
+ * Sends requests to a relay, also through a proxy. Retries unanswered requests, because proxies and
+ * servers may close connections at any time. Every request is safe to repeat. Safe for use by many
  * threads.
  */
 public final class RelayClient {
@@ -41,16 +41,19 @@ public final class RelayClient {
   /** Marks a request that the relay may already have done. */
   public static final String REPEATED_HEADER = "Coppice-Repeated";
 
-  /** How long a relay may be away. Restarting it takes a few seconds. */
+  /** How long a request is retried by default. Restarting a relay takes a few seconds. */
   private static final Duration PATIENCE = Duration.ofMinutes(2);
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
   private static final Duration MAX_PAUSE = Duration.ofSeconds(5);
 
-  /** Followers wait for a relay as long as it takes. */
+  /** The retry time for downloads and updates, which wait for the relay as long as it takes. */
   private static final Duration FOREVER = Duration.ofDays(365);
 
-  /** Only silence ends a request. The next tries wait longer: the link may just be crowded. */
+  /**
+   * A request times out after this long without a received byte. Retries wait longer, because the
+   * link may just be congested.
+   */
   private static final Duration SILENCE = Duration.ofSeconds(15);
 
   private static final Duration MAX_SILENCE = Duration.ofMinutes(1);
@@ -87,7 +90,10 @@ public final class RelayClient {
     }
   }
 
-  /** What has arrived. If it is not whole, the connection broke or fell silent. */
+  /**
+   * A response, as far as it has arrived. {@code isWhole} is false if the connection broke or timed
+   * out.
+   */
   record Answer(int status, boolean wantsLogin, byte[] body, boolean isWhole) {}
 
   /** Collects an answer. */
@@ -111,21 +117,24 @@ public final class RelayClient {
   private final Membership membership;
   private final Optional<Proxy> proxy;
 
-  /** No handler blocks, and passing each step to a pool would cost more than the step itself. */
+  /**
+   * Builds clients that run handlers without a thread pool. No handler blocks, and a handover would
+   * cost more than the handler itself.
+   */
   private final HttpClient.Builder builder =
       HttpClient.newBuilder().connectTimeout(CONNECTION).executor(Runnable::run);
 
-  /** Null until the next request. Guarded by {@link #builder}. */
+  /** The current client, which a request creates if it is null. Guarded by {@link #builder}. */
   private HttpClient http;
 
   private volatile long heard = System.nanoTime();
 
-  /** Whether a request has lost its patience since the last answer. */
+  /** Whether a request has given up retrying since the relay last answered. */
   private final AtomicBoolean isAway = new AtomicBoolean();
 
   private final Consumer<String> say;
 
-  /** From the last login; null before the first. */
+  /** The bearer token from the last login; null before the first. */
   private volatile String token;
 
   public RelayClient(Membership membership) {
@@ -155,24 +164,29 @@ public final class RelayClient {
   }
 
   /**
-   * Asks as a partner.
+   * Sends an authenticated request.
    *
-   * @param patience how long the relay may be away
+   * @param patience how long to retry while the relay does not answer
    */
   byte[] ask(Request request, Duration patience) {
     return ask(() -> request, patience, null).body();
   }
 
   /**
-   * Asks until at least the start of an answer has arrived.
+   * Retries a request until at least the start of an answer has arrived.
    *
-   * @param arrived is told every second how many bytes there are
+   * @param arrived is told every second how many bytes have arrived
    */
   Answer download(Request request, IntConsumer arrived) {
     return ask(() -> request, FOREVER, arrived);
   }
 
-  /** Asks until there is an answer. Each try may be another request, or throw to give up. */
+  /**
+   * Retries an upload until the relay answers.
+   *
+   * @param tries supplies the request for each attempt, or throws to give up
+   * @param isPatient whether to keep retrying beyond {@link #PATIENCE}
+   */
   byte[] upload(Supplier<Request> tries, boolean isPatient) {
     return ask(tries, isPatient ? FOREVER : PATIENCE, null).body();
   }
@@ -182,7 +196,12 @@ public final class RelayClient {
     return System.nanoTime() - heard < MAX_SILENCE.toNanos();
   }
 
-  /** Without a listener for what has arrived, only a whole answer counts. */
+  /**
+   * Sends an authenticated request, and logs in again if the token has expired.
+   *
+   * @param arrived is told how many bytes have arrived; if null, an incomplete answer counts as a
+   *     failure
+   */
   private Answer ask(Supplier<Request> tries, Duration patience, IntConsumer arrived) {
     String used = token == null ? login(null) : token;
     for (boolean renewed = false; ; renewed = true) {
@@ -195,17 +214,19 @@ public final class RelayClient {
     }
   }
 
-  /** Asks once without a login: a person is waiting. */
+  /** Sends a request without a login. Does not retry, because a person is waiting. */
   void tryAsStranger(Request request) {
     accepted(asStranger(request.waiting(SILENCE), Duration.ZERO));
   }
 
-  /** Asks without a login. */
+  /** Sends a request without a login, and retries if the relay does not answer. */
   public byte[] askAsStranger(String method, String path, byte[] body) {
     return accepted(asStranger(new Request(method, path, body), PATIENCE));
   }
 
   /**
+   * Returns a valid token, and logs in if necessary.
+   *
    * @param expired the token that is no longer valid. Another thread may have a new one already
    */
   private synchronized String login(String expired) {
@@ -278,7 +299,7 @@ public final class RelayClient {
         boolean explains = answer.status() == 429;
         why = explains ? new String(answer.body(), UTF_8) : "status " + answer.status();
       } catch (IOException e) {
-        if (String.valueOf(e).contains("Tunnel failed, got: 401")) { // Tinyproxy's word for 407
+        if (String.valueOf(e).contains("Tunnel failed, got: 401")) { // Tinyproxy sends 401 for 407
           return new Answer(407, false, new byte[0], true);
         }
         failIfLasting(e);
@@ -336,7 +357,10 @@ public final class RelayClient {
     }
   }
 
-  /** A time limit of Java's own would end with the headers. */
+  /**
+   * Sends a request once, and gives up after {@code silence} without a received byte. The HTTP
+   * client's own timeout would cover only the headers.
+   */
   private Answer exchange(
       Request request, String authorization, Duration silence, IntConsumer arrived)
       throws IOException {
@@ -411,7 +435,10 @@ public final class RelayClient {
     }
   }
 
-  /** After a change of address all connections are dead, and each would cost another silence. */
+  /**
+   * Retires a client after a timeout, so that the next request connects again. After a change of IP
+   * address all pooled connections are dead, and each would cost another timeout.
+   */
   private void dropIdleConnections(HttpClient used) {
     synchronized (builder) {
       if (http == used) {

@@ -5,13 +5,13 @@ import static io.coppice.common.Preconditions.format;
 /** A relay cannot be reached, or refuses a request. The message is one sentence for the user. */
 public final class RelayException extends RuntimeException {
 
-  /** The status if nobody has answered, but somebody may later. */
+  /** The status if the relay has not answered, but a later retry may succeed. */
   static final int NO_ANSWER = -1;
 
   private final int status;
 
   /**
-   * @param status of the answer; 0 if there was none
+   * @param status the HTTP status, {@link #NO_ANSWER}, or 0 for any other failure
    */
   RelayException(int status, Throwable cause, String sentence, Object... values) {
     super(format(sentence, values), cause);

@@ -22,22 +22,28 @@ import java.util.function.BooleanSupplier;
  */
 final class RelaySink implements RecordSink {
 
-  /** The relay asks for parts that it does not have. */
+  /** The HTTP status if the relay lacks earlier parts. The upload then starts over. */
   private static final int MISSING_PARTS = 409;
 
   private static final int ROUND_CLOSED = 410;
 
   private final RelayTransport relay;
 
-  /** What a part should take on the link. A cut loses half of that, on average. */
+  /** The target time for sending one part. A broken connection wastes half of that, on average. */
   private static final Duration PART_TIME = Duration.ofSeconds(5);
 
-  /** A commit may wait for the relay's memory. Repeating it would only add to the load. */
+  /**
+   * The extra time allowed for a commit, which may wait for free memory in the relay. An earlier
+   * retry would only add to the load.
+   */
   private static final Duration COMMIT_TIME = Duration.ofSeconds(30);
 
   private final List<Written> records = new ArrayList<>();
 
-  /** The records as they travel. They stay until the commit: a relay that restarts forgets them. */
+  /**
+   * The encoded records. They are kept until the commit, because a relay that restarts loses the
+   * parts it has received.
+   */
   private final List<byte[]> pieces = new ArrayList<>();
 
   private long bytes;
@@ -45,7 +51,7 @@ final class RelaySink implements RecordSink {
   /** The id of the open transaction. */
   private String id;
 
-  /** How many parts the relay has, and their bytes. */
+  /** The number of parts that the relay has received. {@link #sent} counts their bytes. */
   private int parts;
 
   private long sent;
@@ -53,7 +59,7 @@ final class RelaySink implements RecordSink {
   /** Whether the relay may have committed the transaction already. */
   private boolean hasTriedCommit;
 
-  /** Names the run and round of an update to the relay; empty in other transactions. */
+  /** The query parameters with an update's run and round; empty in other transactions. */
   private String purpose;
 
   private BooleanSupplier stopped;
@@ -110,7 +116,10 @@ final class RelaySink implements RecordSink {
     }
   }
 
-  /** The last part commits. If it comes twice, the relay repeats its first answer. */
+  /**
+   * Sends the remaining parts, of which the last commits. If that part arrives twice, the relay
+   * repeats its first answer.
+   */
   @Override
   public long commit() {
     Progress progress =
@@ -137,7 +146,7 @@ final class RelaySink implements RecordSink {
     }
   }
 
-  /** The next part. It shrinks with each try. */
+  /** The upload of a transaction's next part. Each retry sends fewer bytes. */
   private final class Part {
     private final boolean mayCommit;
 
@@ -153,7 +162,7 @@ final class RelaySink implements RecordSink {
     String send() {
       byte[] answer = relay.client().upload(this::nextTry, !purpose.isEmpty());
       double fitting = (double) PART_TIME.toNanos() / (System.nanoTime() - start);
-      if (body.length >= partBytes || fitting < 1) { // a short rest says little about the link
+      if (body.length >= partBytes || fitting < 1) { // a short last part is a poor speed test
         partBytes = (int) Math.min(body.length * Math.min(fitting, 8), Wire.PART_BYTES);
       }
       parts++;
@@ -172,7 +181,7 @@ final class RelaySink implements RecordSink {
       boolean commits = mayCommit && sent + body.length == bytes;
       String path = "/v1/writes/" + id + (commits ? "?parts=" + (parts + 1) : "/" + parts);
       if (!purpose.isEmpty()
-          && !hasTriedCommit) { // else the round may have closed with this update
+          && !hasTriedCommit) { // an earlier commit may have closed the round
         path += (commits ? "&" : "?") + purpose;
       }
       Request request =

@@ -21,13 +21,16 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.errors.InterruptException;
 
 /**
- * Reads through a relay by long polls. A poll outlasts its callers: agents ask five times a second,
- * but the relay sees a request every {@value Wire#MAX_WAIT_SECONDS} s, or one for each batch of
- * records.
+ * Reads through a relay by long polls. A poll stays open across calls of {@link #fetch}, which
+ * agents make five times per second. The relay sees only a request every {@value
+ * Wire#MAX_WAIT_SECONDS} s, or one for each batch of records.
  */
 final class RelaySource implements RecordSource {
 
-  /** How long an idle reader relies on {@link RelayTransport#awaitNews}. */
+  /**
+   * The longest time that an idle reader waits for {@link RelayTransport#awaitNews} instead of
+   * polling.
+   */
   private static final int MAX_CALM_MINUTES = 60;
 
   private final RelayTransport relay;
@@ -35,7 +38,7 @@ final class RelaySource implements RecordSource {
 
   private volatile boolean isReceiving;
 
-  /** What the open request asks for. */
+  /** The offsets from which the open request reads. */
   private Map<Place, Long> asked = Map.of();
 
   /** The open request; null if there is none. */
@@ -58,7 +61,7 @@ final class RelaySource implements RecordSource {
     if (places.isEmpty()) {
       return Map.of();
     }
-    cancel(); // the open poll would not tell of ends that only other runs have moved
+    cancel(); // the open poll would not report offsets that only other runs have advanced
     String at = places.stream().map(Place::toString).collect(Collectors.joining(","));
     return Wire.offsets(relay.text(Request.get("/v1/offsets?at=" + at + "&since=" + since)));
   }
@@ -123,7 +126,8 @@ final class RelaySource implements RecordSource {
       Wire.Index index = index(from, wait);
       isReceiving = !index.named().isEmpty();
       boolean isIdle = index.fetched().lag() == 0 && index.fetched().next().equals(from);
-      // Only these readers stay while no run is open.
+      // Between runs, only readers of runs and rounds remain. They wait for news instead of
+      // polling.
       if (isIdle
           && from.keySet().stream()
               .allMatch(at -> at.topic() == Topic.RUNS || at.topic() == Topic.ROUNDS)

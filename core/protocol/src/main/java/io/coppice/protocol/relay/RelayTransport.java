@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.slf4j.LoggerFactory;
 
-/** The way to the log through a relay. All readers and writers of a process share a login. */
+/** Connects to the log through a relay. All readers and writers of a process share a login. */
 public final class RelayTransport implements Transport, SchemaRegistry {
 
   private static final Map<ClusterConfig, RelayTransport> OPEN = new ConcurrentHashMap<>();
@@ -37,10 +37,10 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   private volatile Consumer<String> notes = LoggerFactory.getLogger(RelayTransport.class)::warn;
   private volatile Consumer<String> reconnection = notes;
 
-  /** Numbers of partitions; empty before the first question. */
+  /** The partition count of each topic; empty until first needed. */
   private volatile Map<Topic, Integer> partitions = Map.of();
 
-  /** Is counted down when {@link #awaitNews} returns. */
+  /** Idle readers wait on this latch, which opens when {@link #awaitNews} returns. */
   private volatile CountDownLatch calm = new CountDownLatch(0);
 
   private final AtomicLong news = new AtomicLong();
@@ -70,7 +70,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     }
   }
 
-  /** Named in {@code META-INF/services}. */
+  /** Lets {@link Transport#of} find this transport. Registered in {@code META-INF/services}. */
   public static final class Provider implements Transport.Relays {
     @Override
     public Transport open(ClusterConfig cluster) {
@@ -90,12 +90,12 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return downloads;
   }
 
-  /** The news that a lost connection is back goes there, instead of into the program's log. */
+  /** Sends the message about a restored connection to {@code say}, instead of the logger. */
   public void onReconnection(Consumer<String> say) {
     reconnection = say;
   }
 
-  /** The progress of slow transfers goes there, instead of into the program's log. */
+  /** Sends the progress of slow transfers to {@code say}, instead of the logger. */
   public void onProgress(Consumer<String> say) {
     notes = say;
   }
@@ -137,7 +137,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
         seen = new String(client.ask(request, Duration.ZERO), UTF_8);
       }
     } catch (RelayException | IllegalArgumentException e) {
-      seen = "nothing"; // the relay is away: everybody asks for themselves
+      seen = "nothing"; // the relay is unreachable, so each reader polls for itself
     } finally {
       news.incrementAndGet();
       calm.countDown();
@@ -153,12 +153,15 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return calm;
   }
 
-  /** Tells the operator of which runs this partner has seen more than the log has. */
+  /**
+   * Reports a rollback to the operator: the log lacks records of these runs that this partner has
+   * seen.
+   */
   public void tellLost(Collection<String> runIds) {
     client.ask(new Request("PUT", "/v1/lost", String.join("\n", runIds).getBytes(UTF_8)));
   }
 
-  /** Tells the operator what this partner asks of runs. */
+  /** Tells the operator this partner's terms for differential privacy. */
   public void tell(NoiseTerms terms) {
     client.ask(new Request("PUT", "/v1/noise", terms.text().getBytes(UTF_8)));
   }
@@ -185,7 +188,10 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return new RelaySource(this, Optional.of(runId));
   }
 
-  /** The relay has transactions of its own, so it needs no id. */
+  /**
+   * Opens a sink. Both arguments are ignored, because the relay manages the Kafka transactions
+   * itself.
+   */
   @Override
   public RecordSink sink(String id, Optional<Duration> longest) {
     return new RelaySink(this);

@@ -23,8 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whose certificates a partner accepts: that of the invitation, Java's authorities, and those of
- * the system. Companies install their own there, for proxies that inspect TLS.
+ * The certificates that a partner trusts: the invitation's, Java's root certificates, and the
+ * operating system's. Companies add their own to the operating system, for proxies that inspect
+ * TLS.
  */
 final class TrustedAuthorities {
 

@@ -29,16 +29,21 @@ import java.util.stream.Collectors;
 /** How records and offsets travel between a relay and its clients. */
 public final class Wire {
 
-  /** Some servers and proxies refuse bodies of more than 1 MiB. */
+  /** The largest part of an upload. Some servers and proxies refuse bodies of more than 1 MiB. */
   public static final int PART_BYTES = 900 << 10;
 
-  /** Below this, headers and round trips cost more than a broken part. */
+  /**
+   * The lower limit for the size of parts. Below it, headers and round trips cost more than
+   * resending a broken part.
+   */
   public static final int MIN_PART_BYTES = 8 << 10;
 
-  /** The limit for one transaction. */
+  /** The most parts in one transaction. */
   public static final int MAX_PARTS = 10_000;
 
-  /** The relay answers sooner if there are records. Some proxies cut connections after 30 s. */
+  /**
+   * How long the relay holds a poll that finds no records. Some proxies cut connections after 30 s.
+   */
   public static final int MAX_WAIT_SECONDS = 20;
 
   /** The most records in one transaction. Tiny records take many times their bytes in memory. */
@@ -48,10 +53,12 @@ public final class Wire {
 
   private static final int NULL = -1;
 
-  /** In place of a length: the length and the SHA-256 of the value follow. */
+  /**
+   * A marker in a length field: the value is left out, and its length and SHA-256 follow instead.
+   */
   private static final int NAMED = -2;
 
-  /** An index only names values that are longer than this. */
+  /** The longest value that an index includes. It lists longer values by digest. */
   static final int MAX_INLINE_BYTES = 1 << 10;
 
   /** Values that one request may ask for. */
@@ -68,14 +75,17 @@ public final class Wire {
   public record Written(Place place, String key, byte[] value) {}
 
   /**
-   * A value that an index only names.
+   * A large value that an index lists by digest, and that is downloaded separately.
    *
    * @param entry number of its record in the index
    * @param digest its SHA-256 in hex
    */
   record Named(int entry, Place place, long offset, int length, String digest) {}
 
-  /** Records, of which the named ones lack their values. */
+  /**
+   * The relay's answer to a poll. The records listed in {@code named} lack their values, which
+   * {@link Downloads} adds.
+   */
   record Index(Fetched fetched, List<Named> named) {}
 
   private Wire() {}
@@ -116,7 +126,10 @@ public final class Wire {
 
   // Records that were read
 
-  /** Writes an index of records. It names large values, which the client may have already. */
+  /**
+   * Writes an index of records. Large values are replaced by their digests, because the client may
+   * have cached them.
+   */
   public static void write(Fetched fetched, OutputStream to) throws IOException {
     DataOutputStream out = new DataOutputStream(to);
     List<Place> places = new ArrayList<>(fetched.next().keySet());
@@ -142,10 +155,10 @@ public final class Wire {
   }
 
   /**
-   * Reads records or an index.
+   * Parses an index that {@link #write} has written.
    *
    * @param isWhole false if the answer broke off; then its complete records count
-   * @param from what was asked for
+   * @param from the offsets that were requested
    */
   static Index index(byte[] body, boolean isWhole, Map<Place, Long> from) {
     List<Entry> entries = new ArrayList<>();
@@ -189,7 +202,7 @@ public final class Wire {
 
   // Records that are to be written
 
-  /** What comes before the value. */
+  /** Encodes what precedes a record's value: its partition, its key and the value's length. */
   static byte[] head(Written record) {
     byte[] place = record.place().toString().getBytes(UTF_8);
     byte[] key = record.key().getBytes(UTF_8);
@@ -222,7 +235,10 @@ public final class Wire {
     }
   }
 
-  /** Reading and decoding take several times the length in memory. */
+  /**
+   * Reads a key or value, and refuses more than {@code most} bytes. Reading and decoding take
+   * several times the length in memory.
+   */
   private static byte[] readAtMost(DataInputStream in, int most) throws IOException {
     int length = in.readInt();
     if (length > most) {
@@ -247,7 +263,7 @@ public final class Wire {
     if (length == NULL) {
       return null;
     }
-    byte[] bytes = in.readNBytes(Math.max(0, length)); // takes memory only for what is there
+    byte[] bytes = in.readNBytes(Math.max(0, length)); // allocates only for bytes that arrive
     if (bytes.length != length) {
       throw new EOFException("a length of " + length + " where " + bytes.length + " are left");
     }
