@@ -454,7 +454,9 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
     closes.addAll(read(Topic.CLOSES, serdes.rounds));
     MaskPublished mask =
         masks.reversed().stream()
-            .filter(one -> one.getRunId().equals(runId) && one.getVersion() == maskVersion)
+            .filter(
+                published ->
+                    published.getRunId().equals(runId) && published.getVersion() == maskVersion)
             .findFirst()
             .orElseGet(() -> mask(runId, 0, 0, 8));
     List<RoundClosed> closed =

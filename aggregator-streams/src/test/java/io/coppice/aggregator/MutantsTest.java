@@ -341,7 +341,7 @@ class MutantsTest {
 
   private static List<?> contributors(RoundClosed closed) {
     return closed.getContributors().stream()
-        .map(one -> List.of(one.getAgentId(), one.getWeight()))
+        .map(contributor -> List.of(contributor.getAgentId(), contributor.getWeight()))
         .toList();
   }
 

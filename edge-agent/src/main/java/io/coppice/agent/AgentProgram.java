@@ -116,7 +116,8 @@ public final class AgentProgram extends Program {
     // No private run can name a key that ends with the process, so there is nothing to remember.
     Optional<PartnerHome> home = signing.file().flatMap(file -> home(name, file, spent, terms));
     identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home, Optional.of(spent)));
-    Optional<SchemaStore> schema = home.filter(_ -> !terms.allowsOpenRuns()).map(SchemaStore::new);
+    Optional<SchemaStore> schema =
+        terms.allowsOpenRuns() ? Optional.empty() : home.map(SchemaStore::new);
     Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number), schema);
     if (home.isPresent()) {
       own = new LocalDataSource(home.get(), data.path(), reader, note -> LOG.warn("{}", note));

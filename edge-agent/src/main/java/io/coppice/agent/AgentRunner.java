@@ -64,7 +64,8 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
    * Returns the refusal; empty until the agent has ended, which it does after telling the operator.
    */
   Optional<RefusedException> refused() {
-    return current().filter(_ -> isRefused()).flatMap(EdgeAgent::refused);
+    Optional<EdgeAgent> agent = current();
+    return agent.isPresent() && isRefused() ? agent.get().refused() : Optional.empty();
   }
 
   /** Returns how many attempts have failed so far, in all runs of this agent. */

@@ -2,8 +2,6 @@ package io.coppice.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.data.DataSpec;
-import io.coppice.data.Feature;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
@@ -11,15 +9,17 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.run.TrainingPlan;
 import io.coppice.testing.Definitions;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class NamedRunsTest {
 
   private static TrainingPlan statistics(String id) {
-    Overrides given = new Overrides().set("algorithm=histograms").set("data.classes=[ill, well]").set("data.columns=[{name: age, kind: number}]");
-return TrainingPlan.of(RunPlanner.plan(given, Facts.of(Purpose.EXPERIMENT)).named(id),
-        0);
+    Overrides given =
+        new Overrides()
+            .set("algorithm=histograms")
+            .set("data.classes=[ill, well]")
+            .set("data.columns=[{name: age, kind: number}]");
+    return TrainingPlan.of(RunPlanner.plan(given, Facts.of(Purpose.EXPERIMENT)).named(id), 0);
   }
 
   @Test

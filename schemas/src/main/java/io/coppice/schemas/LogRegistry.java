@@ -58,7 +58,7 @@ final class LogRegistry implements SchemaRegistry {
       topic.ledgerId().ifPresent(id -> checkRegistered(registration(Topic.ROUNDS, id)));
     }
     List<Topic> all = Arrays.asList(Topic.values());
-    if (all.stream().anyMatch(one -> listedId(subject(one), one.schema()).isEmpty())) {
+    if (all.stream().anyMatch(kind -> listedId(subject(kind), kind.schema()).isEmpty())) {
       topic.append(all.stream().map(this::register).toList());
       readList();
       listed.forEach(this::checkRegistered); // a writer with another registry may have been first
@@ -84,7 +84,10 @@ final class LogRegistry implements SchemaRegistry {
 
   private Optional<Integer> listedId(String subject, Schema schema) {
     String text = ConfluentSchemaRegistry.portable(schema);
-    return listed.stream().filter(one -> one.isOf(subject, text)).map(Registration::id).findFirst();
+    return listed.stream()
+        .filter(entry -> entry.isOf(subject, text))
+        .map(Registration::id)
+        .findFirst();
   }
 
   @Override
@@ -93,7 +96,7 @@ final class LogRegistry implements SchemaRegistry {
   }
 
   private Optional<Schema> listedSchema(int id) {
-    return listed.stream().filter(one -> one.id() == id).findFirst().map(Registration::parse);
+    return listed.stream().filter(entry -> entry.id() == id).findFirst().map(Registration::parse);
   }
 
   private Schema unlistedSchema(int id) {

@@ -66,9 +66,9 @@ record SchemaTopic(ClusterConfig cluster) {
    */
   List<Registration> read() {
     List<Registration> all = new ArrayList<>();
-    for (var record : records(name(), one -> one.partition() == 0, Integer.MAX_VALUE)) {
+    for (var record : records(name(), part -> part.partition() == 0, Integer.MAX_VALUE)) {
       List<Registration> added = decode(record.value());
-      if (added.stream().noneMatch(one -> all.stream().anyMatch(one::contradicts))) {
+      if (added.stream().noneMatch(entry -> all.stream().anyMatch(entry::contradicts))) {
         all.addAll(added);
       }
     }
@@ -113,7 +113,7 @@ record SchemaTopic(ClusterConfig cluster) {
       List<ConsumerRecord<byte[], byte[]>> found = new ArrayList<>();
       long giveUp = System.nanoTime() + READ_TIMEOUT.toNanos();
       while (found.size() < enough
-          && partitions.stream().anyMatch(one -> consumer.position(one) < ends.get(one))) {
+          && partitions.stream().anyMatch(part -> consumer.position(part) < ends.get(part))) {
         if (System.nanoTime() - giveUp > 0) {
           throw new TimeoutException("the brokers do not answer");
         }

@@ -20,7 +20,7 @@ public final class Submissions {
     ByteBuffer none = ByteBuffer.allocate(0);
     ByteBuffer previous =
         closed.stream()
-            .filter(one -> one.getRound() == round - 1)
+            .filter(earlier -> earlier.getRound() == round - 1)
             .map(RoundClosed::getDigest)
             .findFirst()
             .orElse(none);

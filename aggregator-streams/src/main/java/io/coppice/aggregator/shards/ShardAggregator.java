@@ -227,7 +227,8 @@ public final class ShardAggregator extends TaskProcessor {
       return 1;
     }
     boolean isKeeper =
-        last.getUnblindings().stream().anyMatch(one -> one.getKeeper().equals(newest.getAgentId()));
+        last.getUnblindings().stream()
+            .anyMatch(answer -> answer.getKeeper().equals(newest.getAgentId()));
     return last.getContributors().size() + (isKeeper ? last.getUnblindings().size() : 0);
   }
 

@@ -397,7 +397,7 @@ class ShardAggregatorTest {
     unblindings =
         round.stream()
             .skip(1)
-            .map(one -> new Unblinding(one.submission.getAgentId(), one.digest()))
+            .map(update -> new Unblinding(update.submission.getAgentId(), update.digest()))
             .toList();
     close(0, round.subList(0, 1));
     List<Boolean> commits = new ArrayList<>();

@@ -1,11 +1,11 @@
 package io.coppice.aggregator.simulation;
 
-import io.coppice.protocol.RunDefinition;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.task.RawRecord;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EvidenceSource;
@@ -14,7 +14,6 @@ import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.log.UpdateRecords;
-import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.InMemoryRegistry;

@@ -1,17 +1,13 @@
 package io.coppice.aggregator.simulation;
 
-import io.coppice.data.DataSpec;
-import io.coppice.run.LogData;
-import io.coppice.schemas.CostCoefficients;
-import java.util.OptionalDouble;
-import io.coppice.data.Feature;
-import io.coppice.schemas.Architecture;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.model.Mask;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Agent;
@@ -25,6 +21,7 @@ import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.StartModel;
+import io.coppice.run.LogData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -34,10 +31,12 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskOrigin;
@@ -64,6 +63,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
@@ -158,17 +158,22 @@ final class SimulatedRun {
         run.setInitialPruning(AggregatorDriver.initialPruning());
       }
       case 3 -> makeTable(run);
-default -> {} }
-return TrainingPlan.withUpdateRules(run.build()); }
+      default -> {}
+    }
+    return TrainingPlan.withUpdateRules(run.build());
+  }
 
-/** Its uploads have validation sums in each round, and any importance in every second one. */
-private static void makeTable(TrainingRun.Builder run) {
-Feature column = new Feature.Number("x", 0, 1, OptionalDouble.empty());
-run.setAlgorithm(TrainingPlan.TABLE_ALGORITHM).setArchitecture(new Architecture("tabular", List.of(1, 1, 1), 2, 4))
-.setData(LogData.write(DataSpec.ofTable(Optional.of("y"), List.of("a", "b"), List.of(column))))
-.setCost(new CostCoefficients("test", 1.0, 1.0, List.of(1.0, 1.0, 1.0), null)).setShardValues(20);
-run.getPruning().setReconfigureEvery(2);
-}
+  /** Its uploads have validation sums in each round, and any importance in every second one. */
+  private static void makeTable(TrainingRun.Builder run) {
+    Feature column = new Feature.Number("x", 0, 1, OptionalDouble.empty());
+    run.setAlgorithm(TrainingPlan.TABLE_ALGORITHM)
+        .setArchitecture(new Architecture("tabular", List.of(1, 1, 1), 2, 4))
+        .setData(
+            LogData.write(DataSpec.ofTable(Optional.of("y"), List.of("a", "b"), List.of(column))))
+        .setCost(new CostCoefficients("test", 1.0, 1.0, List.of(1.0, 1.0, 1.0), null))
+        .setShardValues(20);
+    run.getPruning().setReconfigureEvery(2);
+  }
 
   private static TrainingRun makePrivate(TrainingRun.Builder builder, Random random) {
     SortedMap<String, ByteBuffer> agents = new TreeMap<>();

@@ -216,7 +216,7 @@ final class Simulation {
       }
       case REWOUND_OFFSETS -> {
         boolean isGroupGone = random.nextBoolean();
-        tasks.forEach(one -> rewind(one, isGroupGone));
+        tasks.forEach(rewound -> rewind(rewound, isGroupGone));
         yield isGroupGone ? "all" : "some";
       }
       case SKIPPED_OFFSETS -> {

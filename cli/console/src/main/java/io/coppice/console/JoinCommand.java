@@ -170,10 +170,9 @@ final class JoinCommand extends Subcommand {
   }
 
   private PartnerNode.Builder configure(PartnerNode.Builder partner) {
-    Optional.ofNullable(data)
-        .filter(_ -> !isTopic(data))
-        .map(workingDirectory::resolve)
-        .ifPresent(partner::data);
+    if (data != null && !isTopic(data)) {
+      partner.data(workingDirectory.resolve(data));
+    }
     Optional.ofNullable(proxy).ifPresent(partner::proxy);
     Optional.ofNullable(noise).map(Noise.required::equals).ifPresent(partner::requireNoise);
     Optional.ofNullable(trustsOperator).ifPresent(partner::trustOperator);

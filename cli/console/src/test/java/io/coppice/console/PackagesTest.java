@@ -45,8 +45,7 @@ class PackagesTest {
         Map.of(
             "dpsgd", "NoiseDefaults",
             "solve", "Pretrained|DefinitionBuilder",
-            "statistics",
-                "RunDraft|NoiseDefaults|StatisticsRun|Federation|VerifiedStatistics");
+            "statistics", "RunDraft|NoiseDefaults|StatisticsRun|Federation|VerifiedStatistics");
     assertThat(Algorithm.all()).hasSizeGreaterThanOrEqualTo(4);
     for (Algorithm algorithm : Algorithm.all()) {
       String own = algorithm.getClass().getPackageName();
@@ -97,12 +96,20 @@ class PackagesTest {
   }
 
   /** So a new algorithm or network needs neither a new aggregator nor a new relay. */
-@Test void theProtocolAndItsServicesKnowNoTraining() {
-String kernel = "io\\.coppice\\.(common|schemas|shaded|protocol|service|aggregator|relay)\\.";
-noClasses().that().haveNameMatching(kernel + ".*").should().dependOnClassesThat().haveNameMatching("(?!" + kernel + ")io\\.coppice\\..*").check(PRODUCT);
-}
+  @Test
+  void theProtocolAndItsServicesKnowNoTraining() {
+    String kernel = "io\\.coppice\\.(common|schemas|shaded|protocol|service|aggregator|relay)\\.";
+    noClasses()
+        .that()
+        .haveNameMatching(kernel + ".*")
+        .should()
+        .dependOnClassesThat()
+        .haveNameMatching("(?!" + kernel + ")io\\.coppice\\..*")
+        .check(PRODUCT);
+  }
 
-@Test void packagesFormNoCycle() {
+  @Test
+  void packagesFormNoCycle() {
     assertThat(PRODUCT.contain(TrainingPlan.class)).as("other modules are read").isTrue();
     slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(PRODUCT);
   }
@@ -140,7 +147,7 @@ noClasses().that().haveNameMatching(kernel + ".*").should().dependOnClassesThat(
             (module, packages) -> {
               String name = module.getFileName().toString();
               String root = otherRoots.getOrDefault(name, "io.coppice." + name);
-              assertThat(packages).as(name).allMatch(own -> (own + ".").startsWith(root + "."));
+              assertThat(packages).as(name).allMatch(child -> (child + ".").startsWith(root + "."));
             });
   }
 

@@ -259,8 +259,7 @@ final class SubmissionVerifier implements AutoCloseable {
           other.get().detail());
     }
     ByteBuffer deltas = closed.getDeltasDigest();
-    boolean isBlinded =
-        submission.value().getBlinding() != null; // then it signs the whole model
+    boolean isBlinded = submission.value().getBlinding() != null; // then it signs the whole model
     if (!isBlinded && basis.getDeltas().hasRemaining() && !basis.getDeltas().equals(deltas)) {
       throw Violation.at(
           submission.record(),

@@ -1,6 +1,5 @@
 package io.coppice.audit;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.bundle.BundleEvidence;
@@ -9,6 +8,7 @@ import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.Algorithm;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Topic;
@@ -47,7 +47,8 @@ class ReleasedBundleTest {
     Set<String> policies = new HashSet<>();
     for (Path bundle : bundles()) {
       try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
-        TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
+        TrainingPlan run =
+            evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         algorithms.add(run.algorithm().name());
         List<MaskOrigin> origins = new ArrayList<>();
         evidence.forEach(
@@ -85,7 +86,8 @@ class ReleasedBundleTest {
   void reportsAChangedUpdateInOneSentence() throws Exception {
     try (BundleEvidence evidence = BundleEvidence.open(BUNDLES.resolve("fedavg-open"))) {
       MemoryEvidence log =
-          new MemoryEvidence(evidence, evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow());
+          new MemoryEvidence(
+              evidence, evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow());
       LogRecord update = log.first(Topic.UPDATES, UpdateShard.class, u -> u.getRound() == 2);
       String agent = ((UpdateShard) update.value()).getAgentId();
       log.change(

@@ -122,7 +122,7 @@ public final class CohortHistory {
   private String line(String hash) {
     int sample = numbers.get(hash);
     return used.stream()
-        .map(one -> one.get(sample) ? "1" : "0")
+        .map(cohort -> cohort.get(sample) ? "1" : "0")
         .collect(Collectors.joining("", hash + " " + persons.get(sample) + " ", ""));
   }
 }

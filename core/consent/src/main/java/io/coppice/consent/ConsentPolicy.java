@@ -183,7 +183,7 @@ public final class ConsentPolicy {
             run, new RunFacts.Data(start, schema, statistics, ended, areNew, cohortNumber, today));
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
-      boolean isDerived = statistics.filter(one -> after.follows(run, one)).isPresent();
+      boolean isDerived = statistics.filter(source -> after.follows(run, source)).isPresent();
       if (!isDerived && !run.countsRawValues()) { // with noise, these need no question
         schema.get().differences(run.dataSpec(), true).stream()
             .map(SchemaDifference::sentence)
@@ -338,7 +338,7 @@ public final class ConsentPolicy {
       List<String> series = earlier.get().lineage(log.runs());
       boolean isPublic =
           TrainingPlans.find(log, Optional.of(series.getLast()))
-              .filter(one -> KnownNetwork.hasPublicStart(one.definition()))
+              .filter(first -> KnownNetwork.hasPublicStart(first.definition()))
               .isPresent();
       starts.put(
           run.digest(),

@@ -303,7 +303,7 @@ public final class ConsentRules {
       return decline(subject + ", whose keepers all have replaced or withdrawn keys.");
     }
     List<Partner> strangers =
-        start.earlier().get().partners().stream().filter(one -> !state.knows(one)).toList();
+        start.earlier().get().partners().stream().filter(partner -> !state.knows(partner)).toList();
     return strangers.isEmpty()
         ? start.linkFault().flatMap(this::decline)
         : decline(
@@ -411,10 +411,12 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> fixedUse(RunFacts.Data data) {
-    boolean isChecked = !terms.allowsOpenRuns() && terms.definition().isEmpty();
+    if (terms.allowsOpenRuns() || terms.definition().isPresent()) {
+      return requiredNoise();
+    }
     return requiredNoise()
-        .or(() -> isChecked ? usualRecipe() : Optional.empty())
-        .or(() -> data.schema().filter(_ -> isChecked).flatMap(this::usualPreprocessing));
+        .or(this::usualRecipe)
+        .or(() -> data.schema().flatMap(this::usualPreprocessing));
   }
 
   private Optional<ConsentDecision> usualRecipe() {

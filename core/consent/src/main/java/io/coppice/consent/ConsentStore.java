@@ -164,7 +164,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
 
   /** Stores what has changed, and returns when it is on the disk. Call it {@link #exclusively}. */
   void write(ConsentState before, ConsentState after) {
-    home.ifPresent(own -> writeAnswers(own, before, after));
+    home.ifPresent(folder -> writeAnswers(folder, before, after));
     if (budgetFile.isPresent() && !after.budget().equals(before.budget())) {
       try {
         WholeFile.writeSecret(budgetFile.get(), after.budget().text().getBytes(UTF_8));

@@ -141,21 +141,21 @@ public final class DifferencingGuard {
   }
 
   private void checkMemory() {
-    TableSamples.of(data)
-        .filter(_ -> data.size() > MAX_UNCHECKED)
-        .ifPresent(
-            rows ->
-                HeapGuard.check(
-                    rows.table().file().toString(), (long) BYTES_PER_SAMPLE * data.size()));
+    if (data.size() > MAX_UNCHECKED) {
+      long bytes = (long) BYTES_PER_SAMPLE * data.size();
+      TableSamples.of(data)
+          .ifPresent(rows -> HeapGuard.check(rows.table().file().toString(), bytes));
+    }
   }
 
   private void numberSamples() {
     ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
     Map<Long, Integer> copies = new HashMap<>();
     Optional<IntToLongFunction> rows =
-        TableSamples.of(data)
-            .filter(_ -> List.of(ALL, MAPPED, TRAINING, HELD_OUT, VALIDATED).contains(file))
-            .map(table -> table.hashes(columns, List.of(MAPPED, VALIDATED).contains(file)));
+        List.of(ALL, MAPPED, TRAINING, HELD_OUT, VALIDATED).contains(file)
+            ? TableSamples.of(data)
+                .map(table -> table.hashes(columns, List.of(MAPPED, VALIDATED).contains(file)))
+            : Optional.empty();
     present = new int[data.labels().ids().length];
     Arrays.fill(present, -1);
     for (int i = 0; i < data.size(); i++) {
@@ -185,12 +185,12 @@ public final class DifferencingGuard {
     return Stream.of(labelled.groupedBy(labelled::label))
         .map(labelled::subset)
         .map(
-            own ->
+            ofClass ->
                 new DifferencingGuard(
                     home,
-                    own,
+                    ofClass,
                     RareValueSuppression.MIN_PEOPLE,
-                    "class-" + hash(own.className(0)) + ".txt",
+                    "class-" + hash(ofClass.className(0)) + ".txt",
                     List::of))
         .toList();
   }
@@ -231,8 +231,10 @@ public final class DifferencingGuard {
 
   /** Row numbers and the date of an export change without any news about a person. */
   private static List<String> columns(Dataset data) {
+    if (!data.hasClasses()) {
+      return data.features();
+    }
     return TableSamples.of(data)
-        .filter(_ -> data.hasClasses())
         .map(table -> TableReview.usedColumns(table, data.labelled()).stream().sorted().toList())
         .orElse(data.features());
   }

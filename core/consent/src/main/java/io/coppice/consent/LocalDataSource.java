@@ -495,7 +495,7 @@ public final class LocalDataSource implements PartnerData {
     AgentData data = newest;
     checkUsable(run, data.train());
     Optional<AgentData.Split> split =
-        Optional.of(data.train()).filter(_ -> run.holdsOut()).map(table -> split(run, table));
+        run.holdsOut() ? Optional.of(split(run, data.train())) : Optional.empty();
     return new AgentData(
         data.train(),
         data.holdOut(),

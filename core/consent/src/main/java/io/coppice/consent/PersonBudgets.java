@@ -75,14 +75,14 @@ final class PersonBudgets {
       runs.add(digest);
     }
     int own = runs.indexOf(digest);
-    double[] costs = runs.stream().mapToDouble(one -> budget.muSquared(one::equals)).toArray();
+    double[] costs = runs.stream().mapToDouble(key -> budget.muSquared(key::equals)).toArray();
     // Statistics count only those who can also afford the training.
     double wanted = costs[own] + run.algorithm().muSquaredOfTraining(run);
-    double left = limit.muSquared() - budget.muSquared(one -> !runs.contains(one)) - wanted;
+    double left = limit.muSquared() - budget.muSquared(key -> !runs.contains(key)) - wanted;
     Set<Long> admitted = new HashSet<>();
     for (long person : present) {
       BitSet joined = people.computeIfAbsent(hash(person), _ -> new BitSet());
-      if (joined.stream().filter(one -> one != own).mapToDouble(one -> costs[one]).sum() <= left) {
+      if (joined.stream().filter(i -> i != own).mapToDouble(i -> costs[i]).sum() <= left) {
         joined.set(own);
         admitted.add(person);
       }

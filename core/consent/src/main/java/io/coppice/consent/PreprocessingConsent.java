@@ -87,7 +87,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
    */
   boolean mayFollow(TrainingPlan run, TrainingPlan statistics) {
     Answer answer =
-        find(statistics).filter(one -> !one.recovered()).map(Agreement::answer).orElse(Answer.OPEN);
+        find(statistics)
+            .filter(agreement -> !agreement.recovered())
+            .map(Agreement::answer)
+            .orElse(Answer.OPEN);
     Optional<String> origin = Optional.of(origin(statistics));
     return answer(run).isEmpty()
         && (answer == Answer.YES || (answer.allows(run) && isFirstOpen()))
@@ -129,7 +132,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     Preprocessing now = Preprocessing.of(run);
     List<String> changes =
         agreed()
-            .flatMap(one -> one.preprocessing().stream())
+            .flatMap(agreement -> agreement.preprocessing().stream())
             .filter(before -> before.purpose() == now.purpose())
             .filter(before -> !digest(before).equals(digest(now)))
             .map(before -> PreprocessingText.changes(Optional.of(before), now))
@@ -218,13 +221,13 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
             ContentDigest.of(essence(own.data())),
             own.input(),
             own.networkScaling().stream()
-                .map(one -> one.factors() + " x " + one.shifts())
+                .map(scaling -> scaling.factors() + " x " + scaling.shifts())
                 .toList());
     return Digests.hex(digest).substring(0, 40);
   }
 
   private boolean isIntact() {
-    return entries.values().stream().noneMatch(one -> one.recovered() || one.isWithdrawal());
+    return entries.values().stream().noneMatch(entry -> entry.recovered() || entry.isWithdrawal());
   }
 
   /** Whether the owner has turned a yes into a no in its file. */
@@ -234,7 +237,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
 
   PreprocessingConsent renewed() {
     Map<String, Agreement> changed = new TreeMap<>(entries);
-    changed.replaceAll((_, one) -> one.isWithdrawal() ? one.afterRenewal() : one);
+    changed.replaceAll((_, entry) -> entry.isWithdrawal() ? entry.afterRenewal() : entry);
     return new PreprocessingConsent(changed);
   }
 
@@ -243,9 +246,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return isIntact()
         && agreed()
             .allMatch(
-                one ->
-                    one.preprocessing()
-                        .filter(its -> its.purpose() != Purpose.TRAINING)
+                agreement ->
+                    agreement
+                        .preprocessing()
+                        .filter(steps -> steps.purpose() != Purpose.TRAINING)
                         .isPresent());
   }
 
@@ -256,7 +260,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   private boolean addsClasses(DataSpec spec) {
     List<String> known =
         agreed()
-            .flatMap(one -> one.preprocessing().stream())
+            .flatMap(agreement -> agreement.preprocessing().stream())
             .map(Preprocessing::data)
             .flatMap(before -> before.classes().stream())
             .toList();

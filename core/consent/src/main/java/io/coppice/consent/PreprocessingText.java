@@ -59,12 +59,12 @@ final class PreprocessingText {
             .map(target -> numbers(target.mean(), target.deviation()))
             .orElse(words("classes", spec.classes()));
     add(
-        one ->
+        steps ->
             List.of(
-                one.data().label(),
-                one.data().classes(),
-                one.data().target(),
-                one.data().labelGaps()),
+                steps.data().label(),
+                steps.data().classes(),
+                steps.data().target(),
+                steps.data().labelGaps()),
         "label"
             + spec.label().map(name -> " " + name).orElse("")
             + ": "
@@ -74,31 +74,31 @@ final class PreprocessingText {
 
   private void addSamples() {
     DataSpec spec = now.data();
-    add(one -> one.data().leftOut(), "share of other classes: at most " + spec.leftOut());
+    add(steps -> steps.data().leftOut(), "share of other classes: at most " + spec.leftOut());
     if (spec.columns().isEmpty()) {
       add(Preprocessing::input, "size of a sample: " + now.input());
       add(
-          one -> one.data().pictures().orElse(null),
+          steps -> steps.data().pictures().orElse(null),
           "pictures: " + spec.imageFit().name().toLowerCase(Locale.ROOT));
     } else {
-      add(one -> one.input().getLast(), "rows per sample: " + now.input().getLast());
+      add(steps -> steps.input().getLast(), "rows per sample: " + now.input().getLast());
     }
     if (!spec.means().isEmpty()) {
       add(
-          one -> List.of(one.data().means(), one.data().deviations()),
+          steps -> List.of(steps.data().means(), steps.data().deviations()),
           "scaling of all inputs: " + numbers(spec.means(), spec.deviations()));
     }
     if (!now.networkScaling().equals(before.map(Preprocessing::networkScaling).orElse(List.of()))) {
       changes.add(
           "scaled by the network: "
               + now.networkScaling().stream()
-                  .map(one -> one.factors() + " x + " + one.shifts())
+                  .map(scaling -> scaling.factors() + " x + " + scaling.shifts())
                   .toList());
     }
   }
 
   private void addColumns() {
-    List<Feature> earlier = before.map(one -> one.data().columns()).orElse(List.of());
+    List<Feature> earlier = before.map(steps -> steps.data().columns()).orElse(List.of());
     List<String> names = now.data().columns().stream().map(Feature::name).toList();
     List<String> gone = new ArrayList<>(earlier.stream().map(Feature::name).toList());
     if (!names.equals(gone)) {

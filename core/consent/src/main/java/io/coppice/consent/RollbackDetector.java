@@ -94,7 +94,7 @@ public final class RollbackDetector implements AutoCloseable {
     this(consent, log, Transport.of(log.cluster()).source(), log::follower, say);
     tasks.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
-        one -> tasks.every(Duration.ofSeconds(1), () -> one.awaitNews(tasks::isClosed)));
+        link -> tasks.every(Duration.ofSeconds(1), () -> link.awaitNews(tasks::isClosed)));
   }
 
   /** Starts no threads: the caller alternates {@link #checkOffsets} and {@link #readLedger}. */
@@ -152,7 +152,7 @@ public final class RollbackDetector implements AutoCloseable {
     List<?> now = List.of(news, home.sets());
     if (!now.equals(lookedAt)) {
       checkOffsets();
-      relay.ifPresent(one -> consent.noteDepartures(one, log));
+      relay.ifPresent(link -> consent.noteDepartures(link, log));
     }
     lookedAt = now;
     for (long end = System.nanoTime() + LOOK.toNanos();
@@ -181,7 +181,7 @@ public final class RollbackDetector implements AutoCloseable {
     if (!isCompared && reader.hasReachedEnd()) {
       tellOwner();
       save();
-      relay.ifPresent(one -> one.tellLost(lost));
+      relay.ifPresent(link -> link.tellLost(lost));
       isCompared = true;
       startOver.run();
     }

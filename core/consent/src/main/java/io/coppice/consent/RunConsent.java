@@ -138,7 +138,7 @@ public record RunConsent(Map<String, Entry> entries) {
     RunConsent others = without(run);
     List<Entry> allowed =
         others.entries.values().stream()
-            .filter(one -> one.isAllowed() && one.kind != Kind.NOISY)
+            .filter(other -> other.isAllowed() && other.kind != Kind.NOISY)
             .toList();
     Map<String, String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
@@ -321,8 +321,9 @@ public record RunConsent(Map<String, Entry> entries) {
   /** What the owner has said in person, by digest. */
   Map<String, Answer> answered() {
     return entries.entrySet().stream()
-        .filter(one -> one.getValue().answer == Answer.YES || one.getValue().answer == Answer.NO)
-        .collect(Collectors.toMap(Map.Entry::getKey, one -> one.getValue().answer));
+        .filter(
+            entry -> entry.getValue().answer == Answer.YES || entry.getValue().answer == Answer.NO)
+        .collect(Collectors.toMap(Map.Entry::getKey, entry -> entry.getValue().answer));
   }
 
   RunConsent without(TrainingPlan run) {

@@ -52,7 +52,7 @@ public final class VerifiedLinks {
 
   synchronized boolean holds(TrainingPlan run, TrainingPlan earlier, Check check)
       throws InterruptedException {
-    if (home.filter(own -> isStored(own, run, earlier)).isPresent()) {
+    if (home.filter(folder -> isStored(folder, run, earlier)).isPresent()) {
       return true;
     }
     String key = run.digest() + earlier.digest();
@@ -60,7 +60,9 @@ public final class VerifiedLinks {
       verdicts.put(key, check.verdict());
     }
     boolean holds = verdicts.get(key) == Verdict.HOLDS;
-    home.filter(_ -> holds).ifPresent(own -> store(own, run, earlier));
+    if (holds && home.isPresent()) {
+      store(home.get(), run, earlier);
+    }
     return holds;
   }
 

@@ -322,7 +322,8 @@ class AgreedSchemaTest {
                 Optional.of(data.schema()),
                 Optional.empty(),
                 Set.of(),
-                false, 0,
+                false,
+                0,
                 LocalDate.EPOCH));
   }
 

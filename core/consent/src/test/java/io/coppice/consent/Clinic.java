@@ -144,7 +144,8 @@ final class Clinic {
                     Optional.of(data.schema()),
                     Optional.empty(),
                     Set.of(ended),
-                    data.hasNewPeople(), data.cohort(),
+                    data.hasNewPeople(),
+                    data.cohort(),
                     today));
     if (decision instanceof ConsentDecision.Join
         && run.algorithm().trainsNetwork()

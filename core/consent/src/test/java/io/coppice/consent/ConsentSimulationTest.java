@@ -157,7 +157,7 @@ class ConsentSimulationTest {
         Set<Partner> gone = state.sets().missingFrom(invited());
         state = gone.isEmpty() ? state : state.with(state.sets().with(Word.GONE, gone));
       }
-      double spent = noisyUpdates.values().stream().mapToDouble(one -> one).sum();
+      double spent = noisyUpdates.values().stream().mapToDouble(cost -> cost).sum();
       assertThat(spent)
           .as("the budget")
           .isLessThanOrEqualTo(GaussianAccountant.muSquared(LIMIT) * 1.000001);
@@ -178,7 +178,7 @@ class ConsentSimulationTest {
     }
 
     private void noteDepartures(Set<Partner> staying) {
-      compared.stream().filter(one -> !staying.contains(one)).forEach(withdrawn::add);
+      compared.stream().filter(partner -> !staying.contains(partner)).forEach(withdrawn::add);
     }
 
     /** The owner is careless: it may even agree to a key that it has replaced. */
@@ -325,7 +325,8 @@ class ConsentSimulationTest {
               Optional.empty(),
               Optional.empty(),
               ended,
-              false, 0,
+              false,
+              0,
               LocalDate.EPOCH))) {
         return false;
       }

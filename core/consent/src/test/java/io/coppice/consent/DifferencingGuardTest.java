@@ -3,7 +3,6 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -194,7 +193,6 @@ class DifferencingGuardTest {
     assertThat(first.size()).isEqualTo(150);
     assertThat(useMapped("a,b,class", 200, options).positions()).isEqualTo(first.positions());
   }
-
 
   @Test
   @Tag("slow")

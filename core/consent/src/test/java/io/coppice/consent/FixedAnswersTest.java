@@ -3,14 +3,8 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.Feature;
 import io.coppice.data.table.schema.ExpectedSchema;
-import io.coppice.planner.Facts;
-import io.coppice.planner.Overrides;
-import io.coppice.planner.Purpose;
-import io.coppice.planner.RunPlanner;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Signatures;
@@ -44,7 +38,7 @@ class FixedAnswersTest {
 
   private boolean trustsRecipes = true;
   private int samples = 50;
-  
+
   private Optional<ExpectedSchema> schema = Optional.empty();
 
   @BeforeEach
@@ -56,7 +50,13 @@ class FixedAnswersTest {
     return refusal(
         defined,
         new RunFacts.Data(
-            RunFacts.Start.UNCHECKED, schema, Optional.empty(), Set.of(), false, 0, LocalDate.EPOCH));
+            RunFacts.Start.UNCHECKED,
+            schema,
+            Optional.empty(),
+            Set.of(),
+            false,
+            0,
+            LocalDate.EPOCH));
   }
 
   private String refusal(TrainingRun defined, RunFacts step) {
@@ -159,8 +159,6 @@ class FixedAnswersTest {
     return Optional.of(
         new ExpectedSchema(Dataset.ofBytes(new Dataset.Shape(1, 1, 1, 12), new byte[9], labels)));
   }
-
-
 
   @Test
   void foreignWeightsNeedTheDigestWithNoiseToo() {

@@ -86,7 +86,9 @@ class OlderDirectoryTest {
   }
 
   private static Set<Partner> named(Set<Partner> all, String names) {
-    return all.stream().filter(one -> one.getName().matches(names)).collect(Collectors.toSet());
+    return all.stream()
+        .filter(partner -> partner.getName().matches(names))
+        .collect(Collectors.toSet());
   }
 
   @Test

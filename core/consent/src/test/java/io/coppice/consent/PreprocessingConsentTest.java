@@ -1,7 +1,5 @@
 package io.coppice.consent;
 
-import java.time.Instant;
-import io.coppice.schemas.TrainingRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
@@ -16,19 +14,18 @@ import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.planner.Purpose;
-import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.RefusedException;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -161,7 +158,8 @@ class PreprocessingConsentTest {
             Optional.of(site.data.schema()),
             statistics,
             Set.of(),
-            false, 0,
+            false,
+            0,
             LocalDate.EPOCH));
   }
 
@@ -262,23 +260,34 @@ class PreprocessingConsentTest {
     }
   }
 
-  private TrainingPlan statistics() throws IOException { return statistics(USUAL); }
+  private TrainingPlan statistics() throws IOException {
+    return statistics(USUAL);
+  }
 
-private TrainingPlan statistics(String schema) throws IOException {
-Path file = Files.writeString(directory.resolve("run.yaml"), "algorithm: histograms\ndata: " + schema);
-TrainingRun run = LocalPartners.join(new Overrides().file(file).set("privacy.epsilon=8").set("agents.expected=3"), _ -> KEY).complete().setCreatedAt(Instant.EPOCH).build();
-run.getPrivacy().setNoiselessTraining(true);
-return TrainingPlan.of(run, 0);
-}
+  private TrainingPlan statistics(String schema) throws IOException {
+    Path file =
+        Files.writeString(directory.resolve("run.yaml"), "algorithm: histograms\ndata: " + schema);
+    TrainingRun run =
+        LocalPartners.join(
+                new Overrides().file(file).set("privacy.epsilon=8").set("agents.expected=3"),
+                _ -> KEY)
+            .complete()
+            .setCreatedAt(Instant.EPOCH)
+            .build();
+    run.getPrivacy().setNoiselessTraining(true);
+    return TrainingPlan.of(run, 0);
+  }
 
-/** Noise covers histograms that lack a frequent class, but nothing covers such a training. */
-@Test void histogramsCarryNoMissingClassIntoATrainingWithoutNoise() throws IOException {
-String lacking = USUAL.replace("ill, well", "nobody, well");
-Site site = partner("a", rows(100, 30));
-decide(site, statistics(lacking), Optional.empty()).enforce();
+  /** Noise covers histograms that lack a frequent class, but nothing covers such a training. */
+  @Test
+  void histogramsCarryNoMissingClassIntoATrainingWithoutNoise() throws IOException {
+    String lacking = USUAL.replace("ill, well", "nobody, well");
+    Site site = partner("a", rows(100, 30));
+    decide(site, statistics(lacking), Optional.empty()).enforce();
 
-assertThat(decide(site, run(lacking), Optional.of(statistics(lacking)))).isInstanceOf(ConsentDecision.Ask.class);
-}
+    assertThat(decide(site, run(lacking), Optional.of(statistics(lacking))))
+        .isInstanceOf(ConsentDecision.Ask.class);
+  }
 
   /** A partner that has joined statistics without a question. */
   private Site counted(List<String> rows) throws IOException {
@@ -338,7 +347,6 @@ assertThat(decide(site, run(lacking), Optional.of(statistics(lacking)))).isInsta
             answer(data, run(USUAL.replace("name: work", "name: Patient_ID"), "privacy.epsilon=1")))
         .isEqualTo("UNANSWERED");
   }
-
 
   private static String any(List<String> choices, Random random) {
     return choices.get(random.nextInt(choices.size()));

@@ -51,7 +51,8 @@ class PrivacyBudgetTest {
                   Optional.empty(),
                   Optional.empty(),
                   Set.of(ended),
-                  false, 0,
+                  false,
+                  0,
                   LocalDate.EPOCH))
           .enforce();
     }

@@ -9,7 +9,6 @@ import static io.coppice.consent.RunConsent.Concern.WEIGHTS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;

@@ -248,17 +248,14 @@ public final class Dataset {
 
   /** Who counts as one of the {@link #people}, as sentences to append; empty without names. */
   public String aboutPeople() {
-    return people
-        .column()
-        .filter(_ -> !people.describesNoPeople())
-        .map(
-            name ->
-                format(
-                    " All samples with the same %s count as one person. If another column identifies"
-                        + " people, add 'together: COLUMN' to data.yaml. If the rows describe no"
-                        + " people, add 'people: none'.",
-                    name))
-        .orElse(people.hasCrops() ? " All crops of one photo or track count as one." : "");
+    if (people.column().isEmpty() || people.describesNoPeople()) {
+      return people.hasCrops() ? " All crops of one photo or track count as one." : "";
+    }
+    return format(
+        " All samples with the same %s count as one person. If another column identifies"
+            + " people, add 'together: COLUMN' to data.yaml. If the rows describe no"
+            + " people, add 'people: none'.",
+        people.column().get());
   }
 
   /** What counts as one of the {@link #records}, in a sentence. */

@@ -241,7 +241,7 @@ public sealed interface Feature {
               ramps
                   .map(PiecewiseLinearEncoding::encoding)
                   .orElse(List.of(new Input(-most, most, (float) mean, (float) deviation, 0, 0))));
-      int ofValue = ramps.map(own -> own.means().size()).orElse(1);
+      int ofValue = ramps.map(encoding -> encoding.means().size()).orElse(1);
       if (ramps.filter(PiecewiseLinearEncoding::linear).isPresent()) {
         inputs.add(ofValue++, linearInput());
       }

@@ -127,7 +127,7 @@ public final class RareValueSuppression {
     int[][] people = data.records();
     int[] sizes = Arrays.stream(people).mapToInt(samples -> samples.length).sorted().toArray();
     int most = sizes.length < MIN_PEOPLE ? 0 : sizes[sizes.length - MIN_PEOPLE];
-    int[] kept = Arrays.stream(people).flatMapToInt(own -> evenly(own, most)).sorted().toArray();
+    int[] kept = Arrays.stream(people).flatMapToInt(rows -> evenly(rows, most)).sorted().toArray();
     return data.subset(kept)
         .counting(
             data,

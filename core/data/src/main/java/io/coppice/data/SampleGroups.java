@@ -182,9 +182,9 @@ public class SampleGroups {
       }
       joinRelated();
       clips.ifPresent(
-          own -> {
-            join("Frames of one clip", own::name, MIN_CLIPS);
-            join("Nearly equal neighbours", own.scenes(), MIN_CLIPS);
+          video -> {
+            join("Frames of one clip", video::name, MIN_CLIPS);
+            join("Nearly equal neighbours", video.scenes(), MIN_CLIPS);
           });
       join("Equal samples", content);
     }

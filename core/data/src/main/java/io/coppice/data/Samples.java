@@ -254,7 +254,7 @@ public interface Samples {
     @Override
     public void copy(int sample, float[] target, int offset) {
       source.copy(sample, target, offset);
-      levels.forEach((i, own) -> target[offset + i] = own.round(target[offset + i]));
+      levels.forEach((i, grid) -> target[offset + i] = grid.round(target[offset + i]));
     }
   }
 

@@ -78,7 +78,8 @@ final class LayerChain {
   }
 
   private static boolean learns(Layer layer) {
-    return within(layer).anyMatch(one -> one instanceof WeightedLayer || one instanceof NormLayer);
+    return within(layer)
+        .anyMatch(part -> part instanceof WeightedLayer || part instanceof NormLayer);
   }
 
   /** All layers that have no branches, in the order of their parameters. */

@@ -48,8 +48,9 @@ abstract class WeightedLayer extends Layer {
 
   @Override
   final Optional<Network.LayerChoice> choice(Mask of) {
-    return Optional.of(new Network.LayerChoice(weight.layer(), density(of), computation.isSparse()))
-        .filter(_ -> weight.prunable());
+    return weight.prunable()
+        ? Optional.of(new Network.LayerChoice(weight.layer(), density(of), computation.isSparse()))
+        : Optional.empty();
   }
 
   /** The fraction of the weights that is active. 1 for a weight that cannot be pruned. */

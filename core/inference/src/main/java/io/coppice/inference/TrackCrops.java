@@ -89,7 +89,7 @@ public final class TrackCrops implements AutoCloseable {
     for (TrackedObject object : objects) {
       // A fast object appears as it leaves, when the frame no longer shows it.
       if (objects.stream()
-          .noneMatch(one -> one.track() == object.track() && one.state() == State.LEAVES)) {
+          .noneMatch(other -> other.track() == object.track() && other.state() == State.LEAVES)) {
         Crops crops = open.computeIfAbsent(object.track(), _ -> new Crops(name(object, frame)));
         crops.seenAt = millis;
         crops.className = folderOf(object.prediction());

@@ -65,8 +65,8 @@ class ObjectTrackerTest {
 
   private static List<String> events(List<TrackedObject> all) {
     return all.stream()
-        .filter(one -> one.state() != State.MOVES)
-        .map(one -> one.track() + " " + one.state())
+        .filter(tracked -> tracked.state() != State.MOVES)
+        .map(tracked -> tracked.track() + " " + tracked.state())
         .toList();
   }
 
@@ -77,9 +77,9 @@ class ObjectTrackerTest {
     assertThat(events(all))
         .containsExactlyInAnyOrder("1 APPEARS", "2 APPEARS", "1 LEAVES", "2 LEAVES");
     assertThat(all)
-        .filteredOn(one -> one.box().height() == 16)
+        .filteredOn(tracked -> tracked.box().height() == 16)
         .hasSizeGreaterThan(40)
-        .allMatch(one -> one.box().top() == (one.track() == 1 ? 30 : 38));
+        .allMatch(tracked -> tracked.box().top() == (tracked.track() == 1 ? 30 : 38));
     assertThat(all).extracting(TrackedObject::box).contains(square(40, 30), square(120, 30));
   }
 
@@ -89,7 +89,7 @@ class ObjectTrackerTest {
         play(40, i -> frame(i < 5 ? 0 : 7 * i % 9 - 4, value -> value, square(4 * i - 20, 30)));
 
     assertThat(events(all)).containsExactly("1 APPEARS", "1 LEAVES");
-    assertThat(all).hasSizeGreaterThan(25).allMatch(one -> one.box().longerSide() <= 18);
+    assertThat(all).hasSizeGreaterThan(25).allMatch(tracked -> tracked.box().longerSide() <= 18);
   }
 
   @Test
@@ -99,7 +99,7 @@ class ObjectTrackerTest {
             40, i -> frame(0, value -> i < 20 ? value + 3 * i : value / 2, square(4 * i - 20, 30)));
 
     assertThat(events(all)).containsExactly("1 APPEARS", "1 LEAVES");
-    assertThat(all).hasSizeGreaterThan(25).allMatch(one -> one.box().longerSide() <= 18);
+    assertThat(all).hasSizeGreaterThan(25).allMatch(tracked -> tracked.box().longerSide() <= 18);
   }
 
   @Test
@@ -114,7 +114,7 @@ class ObjectTrackerTest {
 
     assertThat(events(all)).containsExactly("1 APPEARS", "1 LEAVES");
     assertThat(all.getLast().box()).isEqualTo(square(136, 30));
-    assertThat(all).allMatch(one -> one.box().width() <= 32);
+    assertThat(all).allMatch(tracked -> tracked.box().width() <= 32);
   }
 
   @Test

@@ -98,7 +98,7 @@ class PhotoChecksTest {
     try (Model model = Model.open(file)) {
       assertThat(answers(model, 0, 1)).filteredOn(Prediction::isUnknown).hasSizeLessThan(12);
       assertThat(answers(model, 3, 1))
-          .filteredOn(one -> "unknown".equals(one.label()))
+          .filteredOn(tracked -> "unknown".equals(tracked.label()))
           .hasSizeGreaterThan(85);
     }
     Files.delete(NoveltyDetector.beside(file));

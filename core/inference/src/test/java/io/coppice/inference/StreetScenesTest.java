@@ -79,8 +79,8 @@ class StreetScenesTest {
         rgb[i] = (byte) Math.min(255, (int) ((rgb[i] & 0xff) * exposure) + noise[from + i]);
       }
       tracker.next(frame, Math.round(1000 * time)).stream()
-          .filter(one -> one.state() != State.MOVES)
-          .forEach(one -> events.put(one.track() + " " + one.state(), time));
+          .filter(tracked -> tracked.state() != State.MOVES)
+          .forEach(tracked -> events.put(tracked.track() + " " + tracked.state(), time));
     }
   }
 

@@ -71,7 +71,7 @@ public final class DataDefaults {
     Overrides given = draft.given();
     DataSpec spec =
         NetworkFile.preparation(given)
-            .map(own -> withClasses(own, proposed, draft))
+            .map(stored -> withClasses(stored, proposed, draft))
             .orElseGet(() -> inputs(proposed, data, draft));
     DataSpec described = withAllowedShares(described(spec, data, draft), draft);
     int classes = described.outputs() == 0 ? spec.outputs() : described.outputs();

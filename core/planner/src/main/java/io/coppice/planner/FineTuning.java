@@ -68,7 +68,8 @@ final class FineTuning {
   /** Whether a run has no other steps than these or the usual ones, so it hands none down. */
   static boolean hasNoOwnSteps(TrainingRun run) {
     return suits(run)
-        && DEFAULTS.stream().allMatch(one -> one.isIn(run) || !one.setting().isChanged(run));
+        && DEFAULTS.stream()
+            .allMatch(preset -> preset.isIn(run) || !preset.setting().isChanged(run));
   }
 
   /** Whether the run starts from weights of a classifier that gets Adam by default. */

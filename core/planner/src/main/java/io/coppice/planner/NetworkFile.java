@@ -40,7 +40,7 @@ final class NetworkFile {
   /** The layers of the user's file, to ask about its input. It may lack a head. */
   static Optional<LayerStack> layers(Overrides given) {
     return backbone(given)
-        .map(own -> UserError.reading("--model", () -> own.withHead(2).architecture()))
+        .map(base -> UserError.reading("--model", () -> base.withHead(2).architecture()))
         .or(() -> path(given).map(NetworkFile::read))
         .map(Architecture::stack);
   }

@@ -176,10 +176,12 @@ public record NoiseChoice(
 
   private Optional<String> tooFew(long people, double epsilon) {
     long least = minPeople(USEFUL, epsilon);
+    if (people >= least) {
+      return Optional.empty();
+    }
     return Optional.of(
-            "About %s people are too few for a useful model with epsilon %s, which needs about %s."
-                .formatted(Figures.count(people), text(epsilon), Figures.count(least)))
-        .filter(_ -> people < least);
+        "About %s people are too few for a useful model with epsilon %s, which needs about %s."
+            .formatted(Figures.count(people), text(epsilon), Figures.count(least)));
   }
 
   /** Rounded to two digits, because it is an estimate. */
@@ -219,8 +221,9 @@ public record NoiseChoice(
   private NoiseChoice after(double muSquared) {
     Map<String, NoiseTerms> later = new TreeMap<>(partners);
     later.replaceAll(
-        (_, own) ->
-            new NoiseTerms(own.need(), own.limit(), own.spent() + muSquared, own.isPerPerson()));
+        (_, terms) ->
+            new NoiseTerms(
+                terms.need(), terms.limit(), terms.spent() + muSquared, terms.isPerPerson()));
     return new NoiseChoice(later, keepers, command, withoutNoise);
   }
 

@@ -142,7 +142,7 @@ public final class NoiseDefaults {
     }
     if (run.dataSpec().target().isPresent()
         && (mayValidate
-            || earlier.filter(one -> one.trainingRounds() <= one.lastRound()).isPresent())) {
+            || earlier.filter(plan -> plan.trainingRounds() <= plan.lastRound()).isPresent())) {
       draft.choose(
           CALIBRATION_ROUNDS,
           Math.min(most, Math.ceilDiv(rounds, 6)),

@@ -82,8 +82,12 @@ public record Plan(
     if (!shown.isEmpty()) {
       out.printf("%n%s:%n", title);
       shown.forEach(
-          one ->
-              out.printf("  %-" + width + "s %-9s (%s)%n", one.setting(), one.value(), one.why()));
+          choice ->
+              out.printf(
+                  "  %-" + width + "s %-9s (%s)%n",
+                  choice.setting(),
+                  choice.value(),
+                  choice.why()));
       out.println();
       out.flush();
     }

@@ -12,6 +12,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.ImageFit;
 import io.coppice.data.PixelScaling;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.MobileNet;
@@ -54,7 +55,7 @@ final class Pretrained {
             : new DefinitionBuilder(draft).before(NETWORK).getModel());
     Stream.of(note(draft), wholeLayers(draft))
         .flatMap(Optional::stream)
-        .reduce((one, more) -> one + " " + more)
+        .reduce((text, more) -> text + " " + more)
         .map(Diagnostic::info)
         .ifPresent(draft::tell);
   }
@@ -108,7 +109,7 @@ final class Pretrained {
         !draft.given().has(CLASS_NAMES)
             && !(draft.given().has(CLASSES) && draft.data().classes().isEmpty())
             && NetworkFile.preparation(draft.given())
-                .filter(own -> !own.classes().equals(classes))
+                .filter(spec -> !spec.classes().equals(classes))
                 .isPresent();
     return classes.size() > 1 && (hasOthers || !network.hasClasses(classes.size()));
   }
@@ -206,14 +207,15 @@ final class Pretrained {
 
   /** Says how much of the user's network a cut cannot reach. */
   static Optional<String> wholeLayers(RunDraft draft) {
-    return NetworkFile.layers(draft.given())
-        .filter(_ -> draft.solves() && !isSolved(draft))
-        .map(
-            stack ->
-                "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions and a head that alone read up to %,d channels. All other channels stay whole."
-                    .formatted(
-                        new CuttableChannels(stack).readers().size(),
-                        stack.layout().prunable().size(),
-                        CuttableChannels.WIDEST));
+    Optional<LayerStack> layers = NetworkFile.layers(draft.given());
+    if (layers.isEmpty() || !draft.solves() || isSolved(draft)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions and a head that alone read up to %,d channels. All other channels stay whole."
+            .formatted(
+                new CuttableChannels(layers.get()).readers().size(),
+                layers.get().layout().prunable().size(),
+                CuttableChannels.WIDEST));
   }
 }

@@ -57,8 +57,8 @@ public final class Recipe {
     List<Choice<?>> chosen = choices(run);
     Map<String, String> found = new LinkedHashMap<>();
     for (Setting<?> setting : Settings.STORED) {
-      Optional<String> value = setting.text(definition).filter(_ -> includes(setting));
-      if (value.isPresent() && !isDefault(run, setting, chosen)) {
+      Optional<String> value = setting.text(definition);
+      if (value.isPresent() && includes(setting) && !isDefault(run, setting, chosen)) {
         found.put(setting.key(), value.get());
       }
     }
@@ -68,7 +68,9 @@ public final class Recipe {
 
   /** Returns each deviation as a text for people, such as {@code training.batch 5000}. */
   public static List<String> texts(Map<String, String> deviations) {
-    return deviations.entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
+    return deviations.entrySet().stream()
+        .map(entry -> entry.getKey() + " " + entry.getValue())
+        .toList();
   }
 
   /** Each ramp gets weights of its own, so finer ones split a sum into smaller groups of people. */

@@ -112,15 +112,11 @@ public final class SettingsText {
     for (Setting<?> setting : Settings.ALL) {
       int dot = setting.key().indexOf('.');
       String group = dot < 0 ? "run" : setting.key().substring(0, dot);
-      setting
-          .text(run)
-          .filter(_ -> setting.isChanged(run) || setting.isAlwaysShown())
-          .ifPresent(
-              text ->
-                  lines.merge(
-                      group,
-                      phrase(setting.key().substring(dot + 1), text),
-                      (before, more) -> before + ", " + more));
+      Optional<String> text = setting.text(run);
+      if (text.isPresent() && (setting.isChanged(run) || setting.isAlwaysShown())) {
+        String phrase = phrase(setting.key().substring(dot + 1), text.get());
+        lines.merge(group, phrase, (before, more) -> before + ", " + more);
+      }
     }
     return lines;
   }

@@ -1,7 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.pruning.CompactStack;
-import io.coppice.run.TestRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,9 +15,10 @@ import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.ChannelSurgeon;
-import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.CompactStack;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
+import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.policy.Decider;
@@ -87,7 +86,7 @@ class BudgetDefaultsTest {
 
   /** The largest mask that a run can end with, after random updates. */
   private Mask lastMask(TrainingPlan run, Mask first) {
-    
+
     if (run.algorithm().solvesHead()) {
       return run.lastRound() == 0 ? first : surgery(run, first);
     }
@@ -285,14 +284,18 @@ class BudgetDefaultsTest {
 
   @Test
   void noBudgetWidensATable() {
-    assertThat(define(TABLE + " max-size=1GB").definition().getArchitecture().getWidth()).isEqualTo(64); }
+    assertThat(define(TABLE + " max-size=1GB").definition().getArchitecture().getWidth())
+        .isEqualTo(64);
+  }
 
-@Test void aBudgetNarrowsATable() {
-TrainingPlan run = define(TABLE + " max-macs=500");
-assertThat(run.definition().getArchitecture().getWidth()).isEqualTo(20);
-assertThat(run.prunesNothing()).isTrue();
-assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21")).hasMessageContaining("leave model.width out");
-}
+  @Test
+  void aBudgetNarrowsATable() {
+    TrainingPlan run = define(TABLE + " max-macs=500");
+    assertThat(run.definition().getArchitecture().getWidth()).isEqualTo(20);
+    assertThat(run.prunesNothing()).isTrue();
+    assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21"))
+        .hasMessageContaining("leave model.width out");
+  }
 
   @Test
   void aSeriesKeepsOrLowersItsBudget() throws IOException {
@@ -323,9 +326,13 @@ assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21")).hasMess
   void aSeriesOfTablesNarrowsToALowerBudget() {
     TrainingPlan first = define(TABLE);
     Mask full = Mask.full(first.layout());
-TrainingPlan next = after(first, full, "max-macs=500");
-assertThat(next.validatesEachRound()).isTrue();
-assertThat(CompactStack.of(next.architecture().stack(), lastMask(next, full)).stack().multiplications()).isLessThanOrEqualTo(500);
+    TrainingPlan next = after(first, full, "max-macs=500");
+    assertThat(next.validatesEachRound()).isTrue();
+    assertThat(
+            CompactStack.of(next.architecture().stack(), lastMask(next, full))
+                .stack()
+                .multiplications())
+        .isLessThanOrEqualTo(500);
   }
 
   @ParameterizedTest

@@ -69,8 +69,7 @@ class DataDefaultsTest {
   void anAlgorithmWithoutANetworkKeepsItsOwnRounds() throws IOException {
     Overrides draft = new Overrides().set("algorithm=histograms");
 
-    assertThat(definition(draft, table(40)).definition().getRounds())
-        .isEqualTo(1);
+    assertThat(definition(draft, table(40)).definition().getRounds()).isEqualTo(1);
   }
 
   private static TrainingPlan definition(Overrides draft, Dataset data) {

@@ -1,6 +1,5 @@
 package io.coppice.planner;
 
-import io.coppice.learning.training.ClippedTrainer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -11,11 +10,11 @@ import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.learning.training.ClippedTrainer;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
-import io.coppice.pruning.UnitMasks;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
@@ -72,7 +71,9 @@ class TableTrainingTest {
               fitted,
               batches.indices(r, steps, batch),
               model,
-              all, run.learningRate(r), null,
+              all,
+              run.learningRate(r),
+              null,
               () -> true);
       all.scatterAdd(update.decayed(model, all, run.weightDecay(r)).activeDelta(), model);
     }
@@ -178,9 +179,8 @@ class TableTrainingTest {
     assertThat(next.getTraining().getLearningRate()).isEqualTo(0.5);
     RunModel trained = new RunModel(0, null, narrow, first.initialParameters());
     float[] weights = ContinuedModel.parameters(first, trained, next);
-    assertThat(Mask.ofNonZero(TrainingPlan.of(next, 0).layout(), weights).density())
-        
-        .isEqualTo(1);
+    assertThat(Mask.ofNonZero(TrainingPlan.of(next, 0).layout(), weights).density()).isEqualTo(1);
+
     next.getArchitecture().setWidth(64);
     assertThatThrownBy(() -> ContinuedModel.parameters(first, trained, next))
         .hasMessageContaining("model.width differs");
@@ -191,7 +191,6 @@ class TableTrainingTest {
     TrainingPlan old =
         define(table(200, i -> i + ".5," + i % 2), new Overrides().set("algorithm=fedavg"));
     assertThat(Plans.define(new Overrides(), Plans.after(old)).getAlgorithm()).isNull();
-    
   }
 
   /** Partners of earlier versions can take part in such a run. */

@@ -326,7 +326,7 @@ public class RunDefinition {
 
   /** The keepers that unblind a round, in ascending order. */
   public List<String> keepers(RoundOpened round) {
-    return keepers().stream().filter(one -> !round.getAbsentKeepers().contains(one)).toList();
+    return keepers().stream().filter(keeper -> !round.getAbsentKeepers().contains(keeper)).toList();
   }
 
   /** How long a quorum waits for the other partners; empty if it waits forever. */

@@ -84,7 +84,8 @@ public record AgentData(
       return with(
           run,
           RareValueSuppression.clipOutliers(rows.training(fitted)),
-          Optional.of(rows.validation(fitted)).filter(own -> own.people() >= MIN_VALIDATED));
+          Optional.of(rows.validation(fitted))
+              .filter(heldOut -> heldOut.people() >= MIN_VALIDATED));
     }
     if (run.hasDifferentialPrivacy()) {
       Dataset chosen = privately.apply(fitted);
@@ -98,9 +99,10 @@ public record AgentData(
         training,
         Optional.of(rows.privately().apply(rows.validation(fitted)))
             .filter(AgentData::mayValidate)
-            .map(own -> RareValueSuppression.protectHeldOut(own, training))
+            .map(heldOut -> RareValueSuppression.protectHeldOut(heldOut, training))
             // One class alone would reward a model that always answers it.
-            .filter(own -> own.classNames().size() > 1 || training.classNames().size() == 1));
+            .filter(
+                heldOut -> heldOut.classNames().size() > 1 || training.classNames().size() == 1));
   }
 
   /** Whether fitted held-out rows have enough people for a public sum without noise. */

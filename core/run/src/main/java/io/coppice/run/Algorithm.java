@@ -192,7 +192,9 @@ public interface Algorithm {
             .sorted(Comparator.comparing(Algorithm::name))
             .toList();
     private static final Map<String, Algorithm> BY_NAME =
-        ALL.stream().collect(Collectors.toMap(Algorithm::name, one -> one, (first, _) -> first));
+        ALL.stream()
+            .collect(
+                Collectors.toMap(Algorithm::name, algorithm -> algorithm, (first, _) -> first));
 
     private Registered() {}
   }

@@ -1,9 +1,9 @@
 package io.coppice.run;
 
-import io.coppice.common.model.ParameterLayout;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -44,7 +44,9 @@ public final class TrainingPlan extends RunDefinition {
 
   private volatile UpdateRules computed;
 
-  TrainingPlan(TrainingRun run, long since, ParameterLayout layout) { super(run, since, layout); }
+  TrainingPlan(TrainingRun run, long since, ParameterLayout layout) {
+    super(run, since, layout);
+  }
 
   /**
    * Interprets a definition without validating it. Use {@code TrainingPlans} for those from the

@@ -1,8 +1,8 @@
 package io.coppice.run;
 
-import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.Shards;
 import io.coppice.protocol.LogTensors;
 import io.coppice.pruning.UnitMasks;
@@ -148,9 +148,11 @@ public final class TestRecords {
     return new UnitMasks(units, run.layout()).mask(active);
   }
 
-/** A plan with any layout, whatever the definition's network is. */
-public static TrainingPlan withLayout(TrainingRun run, ParameterLayout layout) {
-run.getCost().setComputationSecondsPerWeight(run.getCost().getComputationSecondsPerWeight().subList(0, layout.prunable().size()));
-return new TrainingPlan(run, 0, layout);
-}
+  /** A plan with any layout, whatever the definition's network is. */
+  public static TrainingPlan withLayout(TrainingRun run, ParameterLayout layout) {
+    run.getCost()
+        .setComputationSecondsPerWeight(
+            run.getCost().getComputationSecondsPerWeight().subList(0, layout.prunable().size()));
+    return new TrainingPlan(run, 0, layout);
+  }
 }

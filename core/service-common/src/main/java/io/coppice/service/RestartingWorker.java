@@ -131,7 +131,11 @@ public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCl
   public Optional<String> fault() {
     return current()
         .flatMap(Work::refusal)
-        .or(() -> Optional.ofNullable(fault).filter(_ -> backoff.isFailing()));
+        .or(
+            () ->
+                fault != null && backoff.isFailing()
+                    ? Optional.ofNullable(fault)
+                    : Optional.empty());
   }
 
   /** Whether there is work left. */

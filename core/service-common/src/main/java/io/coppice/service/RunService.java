@@ -122,7 +122,8 @@ public abstract class RunService implements Service {
   protected final void work(String run, List<RestartingWorker<?>> started) {
     // Workers that are done still hold their models.
     workers.replaceAll(
-        (id, old) -> old.stream().filter(one -> one.isAlive() || one.fault().isPresent()).toList());
+        (id, old) ->
+            old.stream().filter(worker -> worker.isAlive() || worker.fault().isPresent()).toList());
     workers.put(run, started);
     started.forEach(RestartingWorker::start);
   }

@@ -30,7 +30,7 @@ public final class Members {
     List<TrustedKey> agents = all.stream().flatMap(partner -> partner.agent().stream()).toList();
     Map<String, NoiseTerms> terms = new TreeMap<>();
     for (String name : joined(coalition)) {
-      coalition.partners().terms(name).ifPresent(own -> terms.put(name, own));
+      coalition.partners().terms(name).ifPresent(stated -> terms.put(name, stated));
     }
     return new Facts.Members(
         agents.stream()
@@ -79,8 +79,8 @@ public final class Members {
             .collect(Collectors.toSet());
     List<String> gone =
         run.partners().stream()
-            .filter(one -> !keys.contains(one.getPublicKey()))
-            .map(one -> one.getName())
+            .filter(partner -> !keys.contains(partner.getPublicKey()))
+            .map(partner -> partner.getName())
             .sorted()
             .toList();
     return gone.size() < run.partners().size() ? gone : List.of();

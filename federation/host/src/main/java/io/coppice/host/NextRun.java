@@ -88,14 +88,12 @@ final class NextRun {
     Optional<EarlierRound> taken =
         id.flatMap(_ -> TrainingPlans.find(log, id)).flatMap(TrainingPlan::continuesFrom);
     List<RunView> older =
-        all.stream().takeWhile(one -> !id.equals(Optional.of(one.run().id()))).toList();
+        all.stream().takeWhile(view -> !id.equals(Optional.of(view.run().id()))).toList();
     previous = Continuation.find(from, older, taken.map(EarlierRound::getRun));
     RunView view =
-        taken
-            .map(EarlierRound::getRun)
-            .filter(_ -> Continuation.isLast(from))
-            .map(same -> Continuation.named(same, all))
-            .orElseGet(() -> Continuation.source(from, older, previous));
+        taken.isPresent() && Continuation.isLast(from)
+            ? Continuation.named(taken.get().getRun(), all)
+            : Continuation.source(from, older, previous);
     earlier = view.run();
     if (!earlier.algorithm().trainsNetwork()) {
       throw UserError.failed("Run %s has no model: try --from last.", earlier.id());

@@ -79,7 +79,8 @@ public final class RunArchiver {
       throws IOException, InterruptedException {
     String runId = run.id();
     List<RunView> all = RunView.of(log, TrainingPlans.all(log));
-    RunView view = all.stream().filter(one -> one.run().id().equals(runId)).findAny().orElseThrow();
+    RunView view =
+        all.stream().filter(other -> other.run().id().equals(runId)).findAny().orElseThrow();
     if (view.finished().isEmpty()) {
       throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
     }
@@ -104,8 +105,8 @@ public final class RunArchiver {
         inUse(RunView.of(log, TrainingPlans.all(log))); // a run may have started meanwhile
     Set<String> archived =
         all.stream()
-            .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))
-            .map(one -> one.run().id())
+            .filter(other -> Files.exists(receipt(other)) && !inUse.contains(other.run().id()))
+            .map(other -> other.run().id())
             .collect(Collectors.toSet());
     delete(run, archived);
     long end = view.finished().get().getFinishedAt().toEpochMilli();

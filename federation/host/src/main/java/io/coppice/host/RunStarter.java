@@ -162,10 +162,9 @@ public final class RunStarter {
       options.data().ifPresent(path -> facts = facts.with(read(path, given, aboutData)));
     }
     Plan plan = RunPlanner.plan(given, facts); // finds mistakes before anybody is asked
-    facts
-        .data()
-        .filter(_ -> schema.isEmpty())
-        .ifPresent(data -> DataDefaults.checkCanPublish("--data", data.own()));
+    if (schema.isEmpty()) {
+      facts.data().ifPresent(data -> DataDefaults.checkCanPublish("--data", data.own()));
+    }
     tellAboutData(aboutData);
     tell(plan);
     confirmUnprotected(
@@ -224,7 +223,7 @@ public final class RunStarter {
     List<Path> files =
         Stream.of(schemaFromRows, given.fileFromRows(), data)
             .flatMap(Optional::stream)
-            .filter(file -> coalition.filter(own -> own.acceptsUnprotected(file)).isEmpty())
+            .filter(file -> coalition.filter(joined -> joined.acceptsUnprotected(file)).isEmpty())
             .toList();
     if (files.isEmpty() || !RunDefinition.hasDifferentialPrivacy(plan.definition())) {
       return;
@@ -268,7 +267,8 @@ public final class RunStarter {
       // The run is paid already.
       members
           .terms()
-          .replaceAll((_, own) -> new NoiseTerms(own.need(), own.limit(), 0, own.isPerPerson()));
+          .replaceAll(
+              (_, terms) -> new NoiseTerms(terms.need(), terms.limit(), 0, terms.isPerPerson()));
     }
     return known.with(members);
   }

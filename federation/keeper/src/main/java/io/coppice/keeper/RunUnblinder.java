@@ -393,7 +393,8 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       }
     }
     boolean hasAnswered =
-        closed.getUnblindings().stream().anyMatch(one -> one.getKeeper().equals(identity.name()));
+        closed.getUnblindings().stream()
+            .anyMatch(answer -> answer.getKeeper().equals(identity.name()));
     if (hasAnswered && memory != null && round > memory.round() && refusal == null) {
       refusal =
           new Objection(

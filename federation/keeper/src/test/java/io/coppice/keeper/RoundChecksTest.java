@@ -69,7 +69,8 @@ class RoundChecksTest {
   private String refusal(TrainingPlan run, Map<String, ByteBuffer> known) {
     ContributorsNamed named =
         new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
-    return new RoundChecks(run, one -> one.getPublicKey().equals(known.get(one.getName())))
+    return new RoundChecks(
+            run, partner -> partner.getPublicKey().equals(known.get(partner.getName())))
         .refusal(named, submissions, run.keepers(), START)
         .orElse("");
   }
@@ -132,7 +133,8 @@ class RoundChecksTest {
     definition.getPrivacy().setQuorum(2);
     submissions
         .values()
-        .forEach(one -> one.getBlinding().setEncapsulations(List.of(START, START, START)));
+        .forEach(
+            submission -> submission.getBlinding().setEncapsulations(List.of(START, START, START)));
     assertThat(refusal(TrainingPlan.of(definition, 0), partners.known())).isEmpty();
     submissions
         .get(contributors.getLast().getSubmissionDigest())

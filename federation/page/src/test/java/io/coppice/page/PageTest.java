@@ -9,20 +9,13 @@ import com.microsoft.playwright.Browser;
 import com.microsoft.playwright.BrowserContext;
 import com.microsoft.playwright.Locator;
 import com.microsoft.playwright.Page;
-import com.microsoft.playwright.Route;
 import com.microsoft.playwright.options.AriaRole;
 import com.microsoft.playwright.options.BoundingBox;
 import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
-import io.coppice.data.DataSpec;
-import io.coppice.data.Feature;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
-import io.coppice.planner.Facts;
-import io.coppice.planner.Overrides;
-import io.coppice.planner.Purpose;
-import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.view.RoundProgress;
@@ -35,14 +28,10 @@ import io.coppice.testing.Definitions;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalDouble;
-import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -97,7 +86,6 @@ class PageTest {
     context.setDefaultTimeout((double) Await.LIMIT.toMillis());
     return context;
   }
-
 
   private String address(String view) {
     return server.address() + "/#/" + view;

@@ -332,7 +332,7 @@ public final class PartnerNode implements AutoCloseable {
     home = given.home;
     listener = given.listener;
     given.rememberAnswers();
-    trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
+    trainer = given.trainer.map(custom -> new TrainerWorkload(custom, home, this::say));
     device = trainer.isEmpty() && ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1);
     consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
     export = given.export.map(source -> new DailyExport(source, this::say));
@@ -454,7 +454,7 @@ public final class PartnerNode implements AutoCloseable {
     RelayTransport.of(log.cluster()).onProgress(this::detail);
     tasks.every(LOOK, new Watch());
     tasks.every(Duration.ofSeconds(2), new Asking());
-    tasks.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
+    tasks.every(LOOK, () -> tellTerms(openRuns(), files.map(local -> local.data)));
     tasks.every(Duration.ofHours(1), this::renewVoucher);
     files.ifPresent(OwnFiles::watch);
     detector = new RollbackDetector(consent, log, this::say, this::startOver);
@@ -731,7 +731,7 @@ public final class PartnerNode implements AutoCloseable {
         noteWithdrawal();
         agent.reconsider();
       }
-      files.ifPresent(own -> own.baseline.onRuns(found, stillOpen));
+      files.ifPresent(local -> local.baseline.onRuns(found, stillOpen));
     }
   }
 
@@ -814,7 +814,7 @@ public final class PartnerNode implements AutoCloseable {
           invited = questions.invited();
           invitedAt = news;
         }
-        noteDeclaration(files.map(own -> own.data));
+        noteDeclaration(files.map(local -> local.data));
         List<?> now =
             List.of(
                 invited, keeper.faults(), agent.faults(), open, home.answer(PartnerHome.NO_PEOPLE));

@@ -341,13 +341,16 @@ final class Questions {
       throw UserError.failed("The relay shows another key in your name: warn the other partners.");
     }
     return new Question.KeyCheck(
-        keys(partners, one -> home.isAmong(Set.of(one))), keys(former, home.sets()::knows));
+        keys(partners, partner -> home.isAmong(Set.of(partner))), keys(former, home.sets()::knows));
   }
 
   private List<Question.KeyCheck.Key> keys(Set<Partner> partners, Predicate<Partner> isReadHere) {
     return partners.stream()
         .sorted()
-        .map(one -> new Question.KeyCheck.Key(one.getName(), words(one), isReadHere.test(one)))
+        .map(
+            partner ->
+                new Question.KeyCheck.Key(
+                    partner.getName(), words(partner), isReadHere.test(partner)))
         .toList();
   }
 
@@ -369,7 +372,7 @@ final class Questions {
     }
     List<TrainingPlan> all = TrainingPlans.all(log);
     List<String> lineage = run.lineage(all);
-    return all.stream().anyMatch(one -> lineage.contains(one.id()) && !areKnown(one.partners()));
+    return all.stream().anyMatch(plan -> lineage.contains(plan.id()) && !areKnown(plan.partners()));
   }
 
   /** A line for each partner. Those who have not joined have only a name. */
@@ -405,7 +408,7 @@ final class Questions {
         .map(state -> state.run().partners())
         .filter(earlier -> !Collections.disjoint(earlier, partners))
         .flatMap(Set::stream)
-        .filter(one -> !partners.contains(one))
+        .filter(partner -> !partners.contains(partner))
         .collect(Collectors.toSet());
   }
 

@@ -1,8 +1,8 @@
 package io.coppice.partner;
 
-import io.coppice.planner.Recipe;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.planner.Recipe;
 import java.io.PrintWriter;
 import java.io.StringReader;
 import java.io.StringWriter;

@@ -172,7 +172,7 @@ class RelayServerTest {
                   .toCompletableFuture()
                   .join()
                   .stream()
-                  .noneMatch(one -> one.state() == TransactionState.PREPARE_COMMIT),
+                  .noneMatch(transaction -> transaction.state() == TransactionState.PREPARE_COMMIT),
           () -> "");
     }
   }

@@ -66,7 +66,7 @@ final class ObjectEvents {
       isBlindShown = isBlind;
     }
     return objects.stream()
-        .filter(one -> one.state() == State.APPEARS || one.state() == State.MOVES)
+        .filter(object -> object.state() == State.APPEARS || object.state() == State.MOVES)
         .toList();
   }
 
@@ -129,10 +129,10 @@ final class ObjectEvents {
               .formatted(Figures.count(blindFrames, "frame")));
     }
     crops.ifPresent(
-        own ->
+        saved ->
             sentences.add(
                 "Saved the crops of %s. Move wrong and unsorted ones into the folder of their class, and check the folder 'background'."
-                    .formatted(Figures.count(own.saved(), "new track"))));
+                    .formatted(Figures.count(saved.saved(), "new track"))));
     return sentences;
   }
 }

@@ -135,7 +135,7 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
   Map<TopicPartition, ListOffsetsResultInfo> ends(List<TopicPartition> partitions)
       throws InterruptedException {
     Map<TopicPartition, OffsetSpec> latest = new HashMap<>();
-    partitions.forEach(one -> latest.put(one, OffsetSpec.latest()));
+    partitions.forEach(partition -> latest.put(partition, OffsetSpec.latest()));
     return ask(admin -> admin.listOffsets(latest).all().get());
   }
 

@@ -70,9 +70,9 @@ public final class PipePrediction {
         Optional<Map<String, Object>> fields =
             record.map(parsed -> predictor.reader.unwrap(parsed, Map::of));
         Optional<Row> row = fields.map(predictor.reader::read);
-        good += row.filter(own -> own.absent().size() <= own.cells().size()).isPresent() ? 1 : 0;
+        good += row.filter(read -> read.absent().size() <= read.cells().size()).isPresent() ? 1 : 0;
         bad +=
-            row.filter(own -> !own.absent().isEmpty() || !fields.equals(record)).isPresent()
+            row.filter(read -> !read.absent().isEmpty() || !fields.equals(record)).isPresent()
                 ? 1
                 : 0;
       } catch (DataFormatException e) {
@@ -182,7 +182,7 @@ public final class PipePrediction {
         Map.of("row", number),
         answer,
         predictor.current.data(),
-        Optional.of(predictor.current.name()).filter(_ -> namesModel));
+        namesModel ? Optional.of(predictor.current.name()) : Optional.empty());
   }
 
   /** Null at the end. Of a line that is too long, only the start is kept. */

@@ -123,7 +123,9 @@ public final class RecordPredictor {
   /** Warns once, and again only after the means were back to normal. */
   void checkDrift() {
     Optional<Diagnostic> warning = drift.warning();
-    warning.filter(_ -> !hasDrifted).ifPresent(err::println);
+    if (!hasDrifted) {
+      warning.ifPresent(err::println);
+    }
     hasDrifted = warning.isPresent();
     drift = new Drift(current.data(), current.model().window());
   }

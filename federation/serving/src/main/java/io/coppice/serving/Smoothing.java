@@ -35,8 +35,9 @@ final class Smoothing {
     return votes.stream()
         .map(Vote::prediction)
         .filter(
-            one ->
-                one.isAnswered() == like.isAnswered() && Objects.equals(one.label(), like.label()))
+            vote ->
+                vote.isAnswered() == like.isAnswered()
+                    && Objects.equals(vote.label(), like.label()))
         .count();
   }
 
@@ -46,7 +47,7 @@ final class Smoothing {
         .map(Vote::prediction)
         .filter(Prediction::isAnswered)
         .mapToDouble(
-            one -> one.value() != null ? one.value() : one.probabilities().get(winner.label()))
+            vote -> vote.value() != null ? vote.value() : vote.probabilities().get(winner.label()))
         .average()
         .orElseThrow();
   }

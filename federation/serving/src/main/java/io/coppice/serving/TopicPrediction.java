@@ -206,7 +206,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         }
         heardAt = System.nanoTime();
         predictor.metrics.setLag(
-            owned.keySet().stream().mapToLong(own -> member.currentLag(own).orElse(0)).sum());
+            owned.keySet().stream()
+                .mapToLong(partition -> member.currentLag(partition).orElse(0))
+                .sum());
         if (hasProgressed && predictor.metrics.setFault(Optional.empty())) {
           backoff.reset();
           predictor.err.println("Answering again.");
@@ -372,10 +374,12 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       }
       Map<String, Object> fields = decoder.value(value);
       hasRead = true;
-      Optional<String> key =
-          record.key() == null
-              ? Optional.of("").filter(_ -> source.partitions() == 1)
-              : Optional.of(window == 1 ? "" : Arrays.toString(record.key()));
+      Optional<String> key = Optional.empty();
+      if (record.key() != null) {
+        key = Optional.of(window == 1 ? "" : Arrays.toString(record.key()));
+      } else if (source.partitions() == 1) {
+        key = Optional.of("");
+      }
       return predictor.answer(
           predictor.reader.unwrap(fields, () -> keyFields(record)), windows, key, record.offset());
     } catch (DataFormatException e) {

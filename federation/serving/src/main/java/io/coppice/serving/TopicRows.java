@@ -357,7 +357,10 @@ final class TopicRows {
         row.containsKey(ChangeLog.KEY) ? Set.of(Set.of(ChangeLog.KEY)) : keyTitles) {
       Map<String, Object> key = new HashMap<>();
       titles.forEach(title -> key.put(title, row.getOrDefault(besideValue(title), row.get(title))));
-      Optional.of(texts(key)).filter(own -> !own.isEmpty()).map(byKey::get).ifPresent(found::add);
+      Optional.of(texts(key))
+          .filter(cells -> !cells.isEmpty())
+          .map(byKey::get)
+          .ifPresent(found::add);
     }
     return isTruncated || refusal.isPresent() || found.stream().anyMatch(Entry::deletes);
   }

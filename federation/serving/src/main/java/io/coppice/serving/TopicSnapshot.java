@@ -108,7 +108,8 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
       long left = left(consumer, ends);
       say.accept(
           Diagnostic.info("Reading %s of %s ...", Figures.count(left, "offset"), topic.name()));
-      checkRetention(partitions.stream().anyMatch(one -> consumer.position(one) > 0), say);
+      checkRetention(
+          partitions.stream().anyMatch(partition -> consumer.position(partition) > 0), say);
       long records = 0;
       // Compaction and transactions leave holes, so the last offset may have no record.
       for (long heardAt = System.nanoTime(); left > 0; ) {
@@ -138,7 +139,9 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
 
   private static long left(KafkaConsumer<?, ?> consumer, Map<TopicPartition, Long> ends) {
     return ends.keySet().stream()
-        .mapToLong(one -> Math.max(0, ends.get(one) - consumer.position(one, MAX_SILENCE)))
+        .mapToLong(
+            partition ->
+                Math.max(0, ends.get(partition) - consumer.position(partition, MAX_SILENCE)))
         .sum();
   }
 

@@ -122,7 +122,7 @@ public final class VideoPrediction implements AutoCloseable {
       PrintWriter err) {
     this.current = current;
     this.counts = counts;
-    trained().ifPresent(own -> UserError.reading("--video", own::imageInput));
+    trained().ifPresent(model -> UserError.reading("--video", model::imageInput));
     this.source = source;
     this.options = options;
     this.changes = changes;
@@ -133,15 +133,15 @@ public final class VideoPrediction implements AutoCloseable {
     if (regions.isEmpty() && objects.isEmpty()) {
       regions.put(WHOLE, new RegionAnswer(WHOLE));
     }
-    model().ifPresent(own -> Regions.notes(options.regions(), own).forEach(err::println));
-    if (objects.isPresent() && model().filter(own -> !own.namesObjects()).isPresent()) {
+    model().ifPresent(model -> Regions.notes(options.regions(), model).forEach(err::println));
+    if (objects.isPresent() && model().filter(model -> !model.namesObjects()).isPresent()) {
       err.println(
           "The model was trained on whole photos. It sees the middle of each object; up to 25 % is cut off.");
     }
   }
 
   private Optional<TrainedModel> trained() {
-    return current.map(own -> own.card().model());
+    return current.map(loaded -> loaded.card().model());
   }
 
   private Optional<Model> model() {
@@ -218,11 +218,9 @@ public final class VideoPrediction implements AutoCloseable {
       PredictionWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     String scaling =
-        trained()
-            .filter(_ -> options.needsOnlyInput())
-            .map(own -> Ffmpeg.fitting(own.imageInput()))
-            .or(() -> picture.map(Ffmpeg::scaledTo))
-            .orElse(Ffmpeg.FULL_SIZE);
+        trained().isPresent() && options.needsOnlyInput()
+            ? Ffmpeg.fitting(trained().get().imageInput())
+            : picture.map(Ffmpeg::scaledTo).orElse(Ffmpeg.FULL_SIZE);
     LiveClock clock = new LiveClock(lastMillis + PAUSE.toMillis(), source.maxBacklogMillis());
     try (Ffmpeg video = new Ffmpeg(source, scaling)) {
       long before = frames;
@@ -306,7 +304,7 @@ public final class VideoPrediction implements AutoCloseable {
       err.printf("Receiving frames from %s.%n", source.name());
     }
     if (source.isLive() && current.isPresent() && current.get().refresh()) {
-      objects.ifPresent(own -> own.use(current.get().model()));
+      objects.ifPresent(events -> events.use(current.get().model()));
     }
     List<Runnable> drawings = new ArrayList<>();
     for (String name : regions.keySet()) {
@@ -419,7 +417,7 @@ public final class VideoPrediction implements AutoCloseable {
 
   /** Only the model of a live source can change. */
   private Optional<String> liveModel() {
-    return current.filter(_ -> source.isLive()).map(CurrentModel::name);
+    return source.isLive() ? current.map(CurrentModel::name) : Optional.empty();
   }
 
   private Object when() {
@@ -489,7 +487,7 @@ public final class VideoPrediction implements AutoCloseable {
           Figures.count(Math.round(1e9 / Numbers.median(nanos))));
     }
     err.println();
-    objects.ifPresent(own -> own.summary().forEach(err::println));
+    objects.ifPresent(events -> events.summary().forEach(err::println));
   }
 
   @Override

@@ -84,7 +84,10 @@ final class EarlyStopping {
       lastProgress = round;
     }
     noteProgress(now);
-    Optional<String> reason = reasonToEnd(now).filter(_ -> !isInDip(now));
+    Optional<String> reason = reasonToEnd(now);
+    if (reason.isPresent() && isInDip(now)) {
+      reason = Optional.empty();
+    }
     previous = now;
     ended = reason.isPresent();
     return reason;

@@ -103,7 +103,7 @@ final class GeneratedRun implements AutoCloseable {
     writer.begin();
     ByteBuffer publicKey = Signatures.encode(key.getPublic());
     agents.forEach(agent -> writer.sendJoin(serdes, agent, publicKey, _ -> {}));
-    for (String keeper : run.keepers().stream().filter(one -> !real.contains(one)).toList()) {
+    for (String keeper : run.keepers().stream().filter(name -> !real.contains(name)).toList()) {
       keepers.put(keeper, RunKeys.create());
       published.put(keeper, keepers.get(keeper).publish(run, keeper, key.getPrivate()));
       writer.sendJoin(
@@ -132,7 +132,7 @@ final class GeneratedRun implements AutoCloseable {
         Blinder blinder = new Blinder(run, published, round, agent);
         ByteBuffer start =
             example
-                .map(one -> one.getBlinding().getStart())
+                .map(join -> join.getBlinding().getStart())
                 .orElse(ByteBuffer.allocate(ContentDigest.BYTES));
         submission.setBlinding(new Blinding(start, blinder.encapsulations()));
         blindings.put(agent, submission.getBlinding());

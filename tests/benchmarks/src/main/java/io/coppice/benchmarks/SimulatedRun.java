@@ -119,7 +119,7 @@ final class SimulatedRun {
             closed,
             ShardKind.IMPORTANCE,
             updates.stream()
-                .<Values>map(one -> new Values.Mean(one.upload().orElseThrow()))
+                .<Values>map(update -> new Values.Mean(update.upload().orElseThrow()))
                 .toList());
       }
       if (run.newMaskAfter(round)) {
@@ -159,7 +159,7 @@ final class SimulatedRun {
               .setTotalWeight(updates.size())
               .setContributions(
                   ModelRules.summands(closed).stream()
-                      .map(one -> new Contribution(one.getAgentId(), 0L))
+                      .map(agent -> new Contribution(agent.getAgentId(), 0L))
                       .toList())
               .setDigest(NO_DIGEST)
               .build());

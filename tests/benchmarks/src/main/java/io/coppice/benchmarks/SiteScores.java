@@ -38,7 +38,7 @@ record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
     float[] alone = new float[tested.size() * width];
     float[] kept = new float[alone.length];
     testRows.forEach(
-        (site, own) -> {
+        (site, ofSite) -> {
           int[] whole = trainRows.getOrDefault(site, new int[0]);
           int size = Math.min(whole.length, maxRows);
           int[] rows =
@@ -46,15 +46,15 @@ record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
                   .map(i -> whole[(int) ((long) i * whole.length / size)])
                   .toArray();
           Optional<Personalisation> found = personalise(run, common, train.subset(rows));
-          answer(found.map(Personalisation::aloneModel).orElse(common), tested, own, alone);
-          answer(found.map(Personalisation::model).orElse(common), tested, own, kept);
+          answer(found.map(Personalisation::aloneModel).orElse(common), tested, ofSite, alone);
+          answer(found.map(Personalisation::model).orElse(common), tested, ofSite, kept);
         });
     Scores scores = new Scores(tested, run.architecture(), run.loss(), List.of());
     int[] all = IntStream.range(0, tested.size()).toArray();
     String metric = TableScore.metric(scores.metrics(kept, all));
     Map<String, Double> bySite = new LinkedHashMap<>();
     testRows.forEach(
-        (site, own) -> bySite.put(site, TableScore.score(metric, scores.metrics(kept, own))));
+        (site, ofSite) -> bySite.put(site, TableScore.score(metric, scores.metrics(kept, ofSite))));
     return new SiteScores(
         TableScore.score(metric, scores.metrics(alone, all)),
         TableScore.score(metric, scores.metrics(kept, all)),

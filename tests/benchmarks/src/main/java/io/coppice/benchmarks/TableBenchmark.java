@@ -119,7 +119,7 @@ public final class TableBenchmark implements Callable<Integer> {
         Dataset rows = Datasets.open(table, Split.TRAIN);
         Collection<int[]> sites = Partitioners.parse(BY_SITE).sites(rows).values();
         boolean sharesPeople =
-            sites.stream().mapToInt(own -> rows.subset(own).records().length).sum()
+            sites.stream().mapToInt(site -> rows.subset(site).records().length).sum()
                 > rows.records().length;
         for (String epsilon : epsilons) {
           // Noise does not cover a person at two sites, so such people are dealt out at random.
@@ -193,8 +193,8 @@ public final class TableBenchmark implements Callable<Integer> {
                         Locale.ROOT,
                         "%d: %.3f, %.3f",
                         rows,
-                        mean(scores, one -> one.sites().get(rows).alone()),
-                        mean(scores, one -> one.sites().get(rows).kept())))
+                        mean(scores, score -> score.sites().get(rows).alone()),
+                        mean(scores, score -> score.sites().get(rows).kept())))
             .collect(Collectors.joining("; ")));
   }
 

@@ -1,6 +1,5 @@
 package io.coppice.fuzz;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
@@ -16,6 +15,7 @@ import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunStatus;
@@ -84,7 +84,6 @@ class RecordsFuzzTest {
               "fedavg-private",
               "dpsgd",
               "solve",
-              
               "fedavg-table",
               "dpsgd-table",
               "histograms")
@@ -121,7 +120,8 @@ class RecordsFuzzTest {
     static Run read(String name) {
       String bundle = "core/audit/src/test/resources/bundles/" + name;
       try (BundleEvidence evidence = BundleEvidence.open(Repository.file(bundle))) {
-        TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
+        TrainingPlan run =
+            evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         List<Entry> entries = new ArrayList<>();
         for (Topic topic : TOPICS) {
           evidence.forEach(run, topic, SpecificRecord.class, (at, _) -> entries.add(entry(at)));

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,6 +35,7 @@ import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
@@ -157,9 +157,9 @@ class AlgorithmContractTest {
     if (logs.containsKey(Kind.OPEN)) { // the others have secret randomness
       assertThat(last(restarted).parameters())
           .containsExactly(last(logs.get(Kind.OPEN)).parameters());
-      }
-if (logs.containsKey(Kind.PRIVATE)) {
-checkAgreement(logs.get(Kind.OPEN), logs.get(Kind.PRIVATE));
+    }
+    if (logs.containsKey(Kind.PRIVATE)) {
+      checkAgreement(logs.get(Kind.OPEN), logs.get(Kind.PRIVATE));
     }
     if (logs.containsKey(Kind.NOISY)) {
       checkNoise(logs.get(Kind.NOISY));

@@ -9,12 +9,12 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFile;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
@@ -206,7 +206,7 @@ class BundleTest {
             List.of(
                 round.mask().getLayers(),
                 round.closed().getContributors().stream()
-                    .map(one -> List.of(one.getAgentId(), one.getWeight()))
+                    .map(contributor -> List.of(contributor.getAgentId(), contributor.getWeight()))
                     .toList(),
                 round.deltas().stream().map(AggregateShard::getValues).toList(),
                 round.uploads().stream().map(AggregateShard::getValues).toList()));

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +9,7 @@ import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
@@ -93,6 +93,7 @@ class CommandsTest {
   }
 
   private static TrainingPlan define(String id) throws Exception {
-    return TrainingPlans.define(kafka, TestRuns.tiny(id, 1, new Participation(1, 1, 1000L, null)).build());
+    return TrainingPlans.define(
+        kafka, TestRuns.tiny(id, 1, new Participation(1, 1, 1000L, null)).build());
   }
 }

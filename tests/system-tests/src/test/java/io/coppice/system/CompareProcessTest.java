@@ -1,12 +1,12 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;

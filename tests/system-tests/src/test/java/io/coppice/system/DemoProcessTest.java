@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -12,6 +11,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.engine.kernels.Kernels;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;

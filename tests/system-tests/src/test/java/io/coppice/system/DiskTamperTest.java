@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -15,6 +14,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
@@ -95,7 +95,8 @@ class DiskTamperTest {
   private Verification verify() throws InterruptedException {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(log, 0)) {
       try (KafkaEvidence evidence = new KafkaEvidence(EventLog.of(cluster.config()))) {
-        TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
+        TrainingPlan run =
+            evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         return new RunVerifier(evidence, run, RunVerifier.Options.all(), verdict -> {}).verify();
       }
     }

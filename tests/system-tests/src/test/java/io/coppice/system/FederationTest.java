@@ -129,7 +129,7 @@ class FederationTest {
     assertThat(log.closed()).hasSize(3);
     assertThat(log.closed().getLast().getContributors())
         .hasSize(2)
-        .allMatch(one -> one.getWeight() < steps);
+        .allMatch(contributor -> contributor.getWeight() < steps);
     try (RunView view = new RunView(cluster.kafka(), run).readHistory()) {
       assertThat(RunStatus.of(view).slow().values())
           .hasSize(2)

@@ -31,7 +31,7 @@ class GuidesTest extends CoalitionStory {
   @Test
   void hospitals() throws IOException {
     coalitions();
-    
+
     try (Guide retraining = new Guide("docs/retraining.md")) {
       series(retraining);
       thinLinks();
@@ -87,7 +87,6 @@ class GuidesTest extends CoalitionStory {
         ? worstRadius < 14.5 && worstConcavePoints < 0.1
         : worstRadius > 19 && worstConcavePoints > 0.16;
   }
-
 
   private void series(Guide guide) throws IOException {
     assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.RunVerifier;
@@ -21,6 +20,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.TrainedModels;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
@@ -75,10 +75,10 @@ class ImportedNetworkTest {
   private static RunLog run(String id, Overrides draft) throws Exception {
     TrainingRun definition = draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
     TrainingPlan run =
-        TrainingPlans.define(cluster
-            .kafka(), 
-                definition,
-                RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT)).weights(definition));
+        TrainingPlans.define(
+            cluster.kafka(),
+            definition,
+            RunPlanner.plan(draft, Facts.of(Purpose.EXPERIMENT)).weights(definition));
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
     return cluster.finish(run);
@@ -125,7 +125,10 @@ class ImportedNetworkTest {
     try (BundleEvidence copy = BundleEvidence.open(bundle)) {
       assertThat(
               new RunVerifier(
-                      copy, TrainingPlans.require(copy.runs().getFirst()), RunVerifier.Options.all(), verdict -> {})
+                      copy,
+                      TrainingPlans.require(copy.runs().getFirst()),
+                      RunVerifier.Options.all(),
+                      verdict -> {})
                   .verify()
                   .finished())
           .isTrue();

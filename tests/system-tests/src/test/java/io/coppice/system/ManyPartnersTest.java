@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
@@ -18,6 +17,7 @@ import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;

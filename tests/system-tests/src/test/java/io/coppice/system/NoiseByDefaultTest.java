@@ -45,7 +45,8 @@ class NoiseByDefaultTest extends CoalitionStory {
   /** Types the command that follows a line of a refusal. */
   private Command follow(Command refused, String line) {
     assertThat(refused.exitCode()).as(refused.output()).isOne();
-    List<String> wayOn = refused.output().lines().dropWhile(one -> !one.contains(line)).toList();
+    List<String> wayOn =
+        refused.output().lines().dropWhile(printed -> !printed.contains(line)).toList();
     assertThat(wayOn).as(refused.output()).isNotEmpty();
     return operator.type(wayOn.get(1));
   }

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.schemas.Validity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.protocol.log.EventLog;
@@ -8,6 +7,7 @@ import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.RoundValidated;
+import io.coppice.schemas.Validity;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

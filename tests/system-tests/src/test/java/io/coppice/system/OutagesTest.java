@@ -123,7 +123,7 @@ class OutagesTest extends CoalitionStory {
 
   private Machine partner(String name) {
     return joins.keySet().stream()
-        .filter(one -> one.file("").endsWith(name))
+        .filter(machine -> machine.file("").endsWith(name))
         .findAny()
         .orElseThrow();
   }

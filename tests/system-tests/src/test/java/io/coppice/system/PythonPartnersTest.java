@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -21,6 +20,7 @@ import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;

@@ -210,7 +210,7 @@ class RestoredDiskTest extends CoalitionStory {
         scripts.add(all.start(python.toString(), script, invitation, "2", "wanted"));
         scripts.getLast().answer("y", "y", "y");
       }
-      scripts.forEach(one -> one.await("Waiting for run wanted"));
+      scripts.forEach(running -> running.await("Waiting for run wanted"));
       String options = "--pruning none --model " + all.file("2.npz") + " --run ";
       backUp();
       start(options + "lost --rounds 500");
@@ -219,11 +219,11 @@ class RestoredDiskTest extends CoalitionStory {
       restore();
       start(options + "lost --rounds 1");
 
-      scripts.forEach(one -> one.await("it lacks what you have seen of lost."));
+      scripts.forEach(running -> running.await("it lacks what you have seen of lost."));
       host.await("it lacks what a has seen of lost.");
       awaitRefusal("lost", OTHER_SEAL, "a", "b", "c");
       start(options + "wanted --rounds 2");
-      scripts.forEach(one -> one.await("counted to 2"));
+      scripts.forEach(running -> running.await("counted to 2"));
     }
   }
 
@@ -258,7 +258,8 @@ class RestoredDiskTest extends CoalitionStory {
     writePatients(operator.file("test.csv"), 0);
     host = startHostProcess();
     invite(
-        String.join(" ", all.stream().map(one -> one.file("").getFileName().toString()).toList()));
+        String.join(
+            " ", all.stream().map(machine -> machine.file("").getFileName().toString()).toList()));
     for (Machine clinic : all) {
       join(clinic);
     }

@@ -1,12 +1,12 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunResumed;

@@ -65,7 +65,7 @@ class ScaleOutTest {
             "both have committed their sums",
             () ->
                 group(cluster).instances().stream()
-                    .allMatch(one -> one.lag() < 10 && one.share() > 0.3));
+                    .allMatch(instance -> instance.lag() < 10 && instance.share() > 0.3));
         assertThat(cluster.command("workload").out()).contains("/victim", " 33 %", " 67 %");
 
         newcomer.start();
@@ -78,7 +78,8 @@ class ScaleOutTest {
             "the newcomer has a share",
             () ->
                 group(cluster).instances().stream()
-                    .anyMatch(one -> one.name().endsWith("newcomer") && one.share() > 0));
+                    .anyMatch(
+                        instance -> instance.name().endsWith("newcomer") && instance.share() > 0));
         send(cluster, log, writer, AGENTS - 1, AGENTS);
       }
       RunLog log = cluster.finish(run);
@@ -121,8 +122,8 @@ class ScaleOutTest {
   private static String runCoordinatedBy(TestCluster cluster, String name) {
     int partition =
         group(cluster).instances().stream()
-            .filter(one -> one.name().endsWith(name))
-            .flatMap(one -> one.runPartitions().stream())
+            .filter(instance -> instance.name().endsWith(name))
+            .flatMap(instance -> instance.runPartitions().stream())
             .findFirst()
             .orElseThrow();
     return IntStream.range(0, 100)

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Lineage;
@@ -12,10 +11,12 @@ import io.coppice.console.CommandRun;
 import io.coppice.data.source.Split;
 import io.coppice.planner.Continuation;
 import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
@@ -209,6 +210,8 @@ class SeriesTest {
   private Optional<String> lineageFault(TrainingPlan run) throws InterruptedException {
     String earlier = run.definition().getModel().getFrom().getRun();
     return Lineage.fault(
-        cluster.kafka(), run, TrainingPlans.find(cluster.kafka(), Optional.of(earlier)).orElseThrow());
+        cluster.kafka(),
+        run,
+        TrainingPlans.find(cluster.kafka(), Optional.of(earlier)).orElseThrow());
   }
 }

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
@@ -16,6 +15,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;

@@ -335,7 +335,8 @@ class TopicPredictionTest {
             "null");
     assertThat(column("offset")).containsExactly("0", "1", "2", "3", "4", "5");
     assertThat(admin.listTransactions().all().get())
-        .filteredOn(one -> one.transactionalId().startsWith("coppice-predict.hostile"))
+        .filteredOn(
+            transaction -> transaction.transactionalId().startsWith("coppice-predict.hostile"))
         .hasSize(1);
   }
 

@@ -9,7 +9,6 @@ import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;

@@ -1,6 +1,5 @@
 package io.coppice.system;
 
-import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -13,6 +12,7 @@ import io.coppice.common.HttpPort.Answer;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.pruning.service.PruningProgram;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.LedgerEntry;

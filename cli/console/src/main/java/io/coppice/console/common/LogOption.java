@@ -39,7 +39,7 @@ public final class LogOption {
 
     /** The directory of a demo, if the user has named one. */
     public Optional<Path> directory() {
-      return Optional.ofNullable(directory).map(own -> own.dir);
+      return Optional.ofNullable(directory).map(given -> given.dir);
     }
 
     /**

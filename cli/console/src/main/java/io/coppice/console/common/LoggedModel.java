@@ -34,15 +34,13 @@ public final class LoggedModel {
     String name = runId.map(id -> " " + id).orElse("");
     TrainingPlan run =
         TrainingPlans.all(open.log()).reversed().stream()
-            .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
+            .filter(plan -> runId.map(plan.id()::equals).orElseGet(plan.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
     RunView view = RunView.of(open.log(), run).settled(open.log());
+    boolean hasBest = view.finished().isPresent() && !view.isArchived();
     Optional<Integer> best =
-        view.finished()
-            .filter(_ -> !view.isArchived())
-            .flatMap(_ -> view.bestRound())
-            .map(RoundProgress::round);
+        hasBest ? view.bestRound().map(RoundProgress::round) : Optional.empty();
     return ModelCard.of(find(open, run, round.or(() -> best)), open.log(), view);
   }
 

@@ -153,7 +153,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
                     "classes",
                     Figures.brief(
                         classes(data, spec).entrySet().stream()
-                            .map(own -> own.getKey() + " (" + count(own.getValue()) + ")")
+                            .map(entry -> entry.getKey() + " (" + count(entry.getValue()) + ")")
                             .toList(),
                         WIDTH)));
     List<String> columns = spec.columns().stream().map(Feature::name).toList();

@@ -101,7 +101,7 @@ public final class SnapshotOptions {
   private List<String> lines(String address) {
     return Stream.concat(
             Stream.of(address, String.valueOf(rows)),
-            Stream.ofNullable(config).map(own -> own.toAbsolutePath().toString()))
+            Stream.ofNullable(config).map(file -> file.toAbsolutePath().toString()))
         .toList();
   }
 }

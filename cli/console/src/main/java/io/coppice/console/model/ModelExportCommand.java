@@ -77,7 +77,7 @@ final class ModelExportCommand extends Subcommand {
     Optional<Dataset> own =
         Optional.ofNullable(data)
             .map(_ -> UserError.reading("--data", () -> Datasets.open(data, Split.TEST)));
-    ModelCard found = chosen.read(own.filter(_ -> unknown));
+    ModelCard found = chosen.read(unknown ? own : Optional.empty());
     if (unknown && found.known().isEmpty()) {
       throw UserError.badInput(
           "--unknown needs the last model of a pretrained photo network, and test photos of its classes in --data.");

@@ -65,7 +65,7 @@ final class ModelOption {
         ModelCard card =
             LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
         return photos
-            .map(own -> knowing(card, open.log(), own))
+            .map(data -> knowing(card, open.log(), data))
             .orElseGet(() -> withDemoPhotos(card));
       }
     }
@@ -92,8 +92,8 @@ final class ModelOption {
             .map(directory -> Demo.photoModel(directory, card.model().run()))
             .filter(Files::exists)
             .map(file -> UserError.reading("--dir", () -> ModelCard.readWithKnown(file)))
-            .filter(own -> own.model().round() == card.model().round());
-    kept.map(own -> own.json().get(PhotoChecks.BRIGHTNESS))
+            .filter(stored -> stored.model().round() == card.model().round());
+    kept.map(stored -> stored.json().get(PhotoChecks.BRIGHTNESS))
         .ifPresent(value -> card.json().set(PhotoChecks.BRIGHTNESS, value));
     return card.with(kept.flatMap(ModelCard::known));
   }

@@ -196,7 +196,8 @@ public final class PredictCommand extends Subcommand {
     }
     Map<String, Box> named = Regions.parse("--region", regions);
     Optional<CurrentModel> model = readVideoModel();
-    boolean namesObjects = model.filter(own -> own.card().model().namesObjects()).isPresent();
+    boolean namesObjects =
+        model.filter(current -> current.card().model().namesObjects()).isPresent();
     if (objects == null && namesObjects) {
       err.println(
           "The model has the class 'background', so it tracks and classifies moving objects; --no-objects turns that off.");

@@ -37,10 +37,9 @@ public record StatusText(PrintWriter out) {
           run.standing(),
           (run.lastClosedRound() + 1) + "/" + (run.run().lastRound() + 1),
           run.agents().size() + "/" + expected,
-          run.mask()
-              .filter(_ -> run.run().algorithm().trainsNetwork())
-              .map(mask -> decimals(mask.density(), 4))
-              .orElse("-"),
+          run.mask().isPresent() && run.run().algorithm().trainsNetwork()
+              ? decimals(run.mask().get().density(), 4)
+              : "-",
           run.newestVerdict().map(StatusText::score).orElse("-"),
           time(Instant.ofEpochMilli(run.run().since())));
     }

@@ -177,7 +177,7 @@ public final class Comparison {
     if (options.given.budget().isSet()
         && policies.stream()
             .map(options.given::withPolicy)
-            .noneMatch(one -> one.budget().isSet())) {
+            .noneMatch(variant -> variant.budget().isSet())) {
       throw UserError.badInput(
           "--policies: none of them cuts to a budget; add units, or leave the budget out.");
     }

@@ -224,7 +224,7 @@ public record Demo(
           "%s%s",
           PrivacyGuarantee.WITHOUT_NOISE,
           run.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
-      int unused = shares.stream().mapToInt(own -> unusedSamples(run, own)).sum();
+      int unused = shares.stream().mapToInt(share -> unusedSamples(run, share)).sum();
       if (unused > 0) {
         out.println(
             Diagnostic.warning(

@@ -83,12 +83,12 @@ final class SiteTable {
     try {
       Map<String, Future<Personalisation>> results = new LinkedHashMap<>();
       sites.forEach(
-          (site, own) -> {
+          (site, share) -> {
             Optional<Dataset> test = Optional.ofNullable(tests.get(site));
             results.put(
                 site,
                 threads.submit(
-                    () -> Personalisation.of(run, common, initial, own, test, () -> {})));
+                    () -> Personalisation.of(run, common, initial, share, test, () -> {})));
           });
       for (String site : sites.keySet()) {
         await(site, sites.get(site).size(), results.get(site));

@@ -206,7 +206,8 @@ public final class Federation implements AutoCloseable {
     }
     Map<String, ByteBuffer> known = new HashMap<>();
     run.partners()
-        .forEach(one -> known.put(one.getName(), key(directory, one.getName()).publicKey()));
+        .forEach(
+            partner -> known.put(partner.getName(), key(directory, partner.getName()).publicKey()));
     for (String name : run.keepers()) {
       KeeperService keeper =
           new KeeperService(

@@ -355,7 +355,7 @@ public final class LocalData {
             : Optional.empty();
     List<AgentData> agents =
         split(run).stream()
-            .map(own -> new AgentData(own, Optional.empty(), initialPruning))
+            .map(share -> new AgentData(share, Optional.empty(), initialPruning))
             .toList();
     if (definition.hasDifferentialPrivacy()) {
       checkRecords(definition, agents);

@@ -20,7 +20,6 @@ import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.Algorithm;
 import io.coppice.run.LogData;
@@ -41,7 +40,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -435,7 +433,7 @@ class DefinitionsTest {
 
   private static TableHistograms.Result histograms(Dataset own, int partners) {
     long rows = (long) partners * own.size();
-return new TableHistograms.Result(own.proposal(), rows, rows, 2, List.of());
+    return new TableHistograms.Result(own.proposal(), rows, rows, 2, List.of());
   }
 
   private static Map<String, NoiseTerms> terms(NoiseTerms.Need need) {
@@ -464,7 +462,9 @@ return new TableHistograms.Result(own.proposal(), rows, rows, 2, List.of());
       Dataset own = DataDefaults.shaped(Datasets.open(data, Split.TRAIN).labelled(), given);
       facts = facts.with(new Facts.Data(own, own.spec()));
       RunPlanner.plan(given, facts).statistics().ifPresent(runs::add);
-      if (!runs.isEmpty()) { facts = facts.with(histograms(own, partners)); }
+      if (!runs.isEmpty()) {
+        facts = facts.with(histograms(own, partners));
+      }
     }
     runs.add(RunPlanner.plan(given, facts).definition());
     return facts;

@@ -133,8 +133,9 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
           records,
           found,
           Recomputation.of(replay.differences(found.value())),
-          Optional.ofNullable(replay.upload())
-              .filter(_ -> run.upload() == DecisionUpload.IMPORTANCE));
+          run.upload() == DecisionUpload.IMPORTANCE
+              ? Optional.ofNullable(replay.upload())
+              : Optional.empty());
     } catch (IllegalStateException | IllegalArgumentException e) {
       Recomputation impossible = new Recomputation(Outcome.IMPOSSIBLE, e.getMessage());
       return decision(records, found, impossible, Optional.empty());

@@ -1,8 +1,8 @@
 package io.coppice.audit.records;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
@@ -161,7 +161,8 @@ public final class MemoryEvidence implements EvidenceSource {
     return all(Topic.RUNS).stream()
         .flatMap(record -> definition(record).stream())
         .sorted(Comparator.comparingLong(TrainingPlan::since))
-        .map(RunDefinition.class::cast).toList();
+        .map(RunDefinition.class::cast)
+        .toList();
   }
 
   private static Optional<TrainingPlan> definition(LogRecord record) {

@@ -5,7 +5,6 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.Shards;
 import io.coppice.protocol.LogTensors;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;

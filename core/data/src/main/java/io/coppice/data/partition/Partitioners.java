@@ -117,7 +117,7 @@ public final class Partitioners {
     @Override
     public Partitioner joiningSites(Dataset data, int people) {
       List<int[]> sites = new ArrayList<>(sites(data).values());
-      Comparator<int[]> bySize = Comparator.comparing(own -> data.subset(own).people());
+      Comparator<int[]> bySize = Comparator.comparing(site -> data.subset(site).people());
       sites.sort(bySize);
       Map<String, String> names = new HashMap<>();
       while (sites.size() > 1 && data.subset(sites.getFirst()).people() < people) {

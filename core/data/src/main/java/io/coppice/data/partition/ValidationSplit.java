@@ -89,9 +89,8 @@ public record ValidationSplit(
     if (share > 0) {
       return this;
     }
-    return periodOf(table)
-        .filter(_ -> mayUseTime)
-        .map(found -> sized(table, Optional.of(found)))
+    Optional<Period> span = mayUseTime ? periodOf(table) : Optional.empty();
+    return span.map(found -> sized(table, Optional.of(found)))
         .filter(byTime -> byTime.leavesMostOfEachClass(table))
         .orElseGet(() -> sized(table, Optional.empty()));
   }

@@ -349,7 +349,8 @@ final class BoxFolders {
                     "photo",
                     name(photo)));
     return new DataSource(
-        () -> crops(train, true).noting(tally.notes()), test.map(own -> () -> crops(own, false)));
+        () -> crops(train, true).noting(tally.notes()),
+        test.map(photos -> () -> crops(photos, false)));
   }
 
   private boolean hasBoxes(Path photo) {

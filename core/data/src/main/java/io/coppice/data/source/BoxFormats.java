@@ -134,9 +134,9 @@ final class BoxFormats {
     switch (node) {
       case MappingNode map ->
           map.getValue()
-              .forEach(one -> values.put(word(one.getKeyNode()), word(one.getValueNode())));
+              .forEach(pair -> values.put(word(pair.getKeyNode()), word(pair.getValueNode())));
       case SequenceNode list ->
-          list.getValue().forEach(one -> values.put(String.valueOf(values.size()), word(one)));
+          list.getValue().forEach(item -> values.put(String.valueOf(values.size()), word(item)));
       default -> values.put("0", word(node));
     }
     return values;

@@ -76,7 +76,8 @@ public final class Datasets {
 
     private static DoubleStream times(Dataset data) {
       return data.grouping().timeline().filter(Timeline::isAbsolute).stream()
-          .flatMapToDouble(own -> Arrays.stream(data.positions()).mapToDouble(own.times()));
+          .flatMapToDouble(
+              timeline -> Arrays.stream(data.positions()).mapToDouble(timeline.times()));
     }
 
     private List<Diagnostic> untested() {
@@ -137,8 +138,9 @@ public final class Datasets {
   public static Optional<Diagnostic> progress(Path path) {
     try (Stream<Path> files = Files.walk(path, FileVisitOption.FOLLOW_LINKS)) {
       long bytes = files.filter(Formats::isTable).mapToLong(file -> file.toFile().length()).sum();
-      return Optional.of(Diagnostic.info("Reading %s (%s) ...", path, Figures.bytes(bytes)))
-          .filter(_ -> bytes >= LARGE_BYTES);
+      return bytes >= LARGE_BYTES
+          ? Optional.of(Diagnostic.info("Reading %s (%s) ...", path, Figures.bytes(bytes)))
+          : Optional.empty();
     } catch (IOException | UncheckedIOException _) {
       return Optional.empty(); // the reader says what is wrong
     }
@@ -233,7 +235,9 @@ public final class Datasets {
     Dataset found = checkMapping(path, source.train().get());
     Optional<Dataset> test = source.test().map(Supplier::get);
     Dataset train =
-        test.map(own -> TableSamples.withLabelMissingIn(own, found)).orElse(found).labelled();
+        test.map(heldOut -> TableSamples.withLabelMissingIn(heldOut, found))
+            .orElse(found)
+            .labelled();
     if (train.classes() < 2 && train.target().isEmpty()) {
       throw new DataFormatException(
           path + " has samples of a single class; a network needs at least two to learn.");
@@ -291,9 +295,10 @@ public final class Datasets {
         all.target().isPresent()
             || Arrays.stream(all.groupedBy(all::label))
                 .allMatch(
-                    own -> {
-                      long tested = Arrays.stream(own).filter(latest::get).count();
-                      return (tested > 0 || own.length < 1 / HELD_OUT) && 2 * tested <= own.length;
+                    rows -> {
+                      long tested = Arrays.stream(rows).filter(latest::get).count();
+                      return (tested > 0 || rows.length < 1 / HELD_OUT)
+                          && 2 * tested <= rows.length;
                     });
     notes.add(
         "The latest fifth%s%s is held out for tests, ordered by %s.",
@@ -316,7 +321,7 @@ public final class Datasets {
     BitSet chosen = new BitSet();
     sites
         .values()
-        .forEach(own -> choice.apply(all.subset(own)).stream().forEach(i -> chosen.set(own[i])));
+        .forEach(rows -> choice.apply(all.subset(rows)).stream().forEach(i -> chosen.set(rows[i])));
     for (int[] group : all.groups()) { // a person may be at two sites
       boolean isLate = Arrays.stream(group).allMatch(chosen::get);
       Arrays.stream(group).forEach(i -> chosen.set(i, isLate));

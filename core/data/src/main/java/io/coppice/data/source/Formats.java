@@ -89,7 +89,7 @@ final class Formats {
           images.consider(TableReader.read(List.of(file), optionsIn.apply(directory), true));
         } catch (DataFormatException e) {
           // The images need no table, and a note names this one as left out.
-          boxes.ifPresent(own -> own.leaveOut(e.getMessage()));
+          boxes.ifPresent(folders -> folders.leaveOut(e.getMessage()));
         }
       }
       return boxes.map(BoxFolders::source).orElseGet(images::source);

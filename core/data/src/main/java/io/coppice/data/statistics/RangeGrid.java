@@ -62,7 +62,7 @@ final class RangeGrid {
 
   /**
    * @param scale turns a number of the range into the unit of the counted values; ascending
-* @param clips whether values outside the range count as its ends
+   * @param clips whether values outside the range count as its ends
    */
   RangeGrid(double low, double high, DoubleUnaryOperator scale, boolean clips) {
     double least = (high - low) / MAX_STEPS;
@@ -178,11 +178,16 @@ final class RangeGrid {
       int bestTo = 0;
       for (int from = 0; from < length(); from++) {
         double sum = 0;
-        for (int to = from + 1; to <= length() && !found.get(to - 1) && isOutside(to - 1) == isOutside(from); to++) {
+        for (int to = from + 1;
+            to <= length() && !found.get(to - 1) && isOutside(to - 1) == isOutside(from);
+            to++) {
           sum += counts[to - 1];
           double score = sum / Math.sqrt(to - from);
           // Far outside, a false count would ruin the deviation.
-boolean isBeside = !isOutside(from) && to - from <= SHORT && (found.get(to) || (from > 0 && found.get(from - 1)));
+          boolean isBeside =
+              !isOutside(from)
+                  && to - from <= SHORT
+                  && (found.get(to) || (from > 0 && found.get(from - 1)));
           if (score > best
               && score > spread * (found.isEmpty() ? FIRST : isBeside ? BESIDE : APART)) {
             best = score;
@@ -192,7 +197,7 @@ boolean isBeside = !isOutside(from) && to - from <= SHORT && (found.get(to) || (
         }
       }
       if (best == 0) {
-        
+
         return found;
       }
       found.set(bestFrom, bestTo);

@@ -93,8 +93,12 @@ public final class TableHistograms {
     this.asked = asked;
     this.trainsWithNoise = trainsWithNoise;
     // With noise, a stated range is a limit on purpose. Any other may just be that of one site.
-boolean clips = trainsWithNoise && asked.columns().stream().anyMatch(column -> column instanceof Feature.Number number && !number.range().isEmpty());
-List<Feature> unscaled = new ArrayList<>();
+    boolean clips =
+        trainsWithNoise
+            && asked.columns().stream()
+                .anyMatch(
+                    column -> column instanceof Feature.Number number && !number.range().isEmpty());
+    List<Feature> unscaled = new ArrayList<>();
     int input = 0;
     int first = 0;
     for (Feature column : asked.columns()) {
@@ -104,7 +108,11 @@ List<Feature> unscaled = new ArrayList<>();
             new Cells(
                 input,
                 first,
-                new RangeGrid(knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity(), clips && !number.range().isEmpty())));
+                new RangeGrid(
+                    knots.getFirst(),
+                    knots.getLast(),
+                    DoubleUnaryOperator.identity(),
+                    clips && !number.range().isEmpty())));
         first += columns.getLast().length();
         unscaled.add(
             new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING))
@@ -116,7 +124,8 @@ List<Feature> unscaled = new ArrayList<>();
     }
     this.raw = asked.withColumns(unscaled);
     this.peopleAt = first + (trainsWithNoise ? 0 : SIZES);
-    this.target = new Cells(0, peopleAt + 1, rangeOf(asked.target().orElse(Target.ofRange(0, 1)), clips));
+    this.target =
+        new Cells(0, peopleAt + 1, rangeOf(asked.target().orElse(Target.ofRange(0, 1)), clips));
   }
 
   /** Undoes {@link Target#ofRange}. */
@@ -124,7 +133,8 @@ List<Feature> unscaled = new ArrayList<>();
     return new RangeGrid(
         target.mean() - 2 * target.deviation(),
         target.mean() + 2 * target.deviation(),
-        number -> (number - target.mean()) / target.deviation(), clips);
+        number -> (number - target.mean()) / target.deviation(),
+        clips);
   }
 
   /** The number of values in the sum. */
@@ -324,7 +334,7 @@ List<Feature> unscaled = new ArrayList<>();
             PiecewiseLinearEncoding.withAtMost(
                     mostRamps, values, missing > 3 * spread ? (long) missing : 0)
                 .or(asked::ramps)
-                .map(own -> own.withLinear(asked.ramps().orElseThrow().linear())))
+                .map(ramps -> ramps.withLinear(asked.ramps().orElseThrow().linear())))
         .describedAs(asked);
   }
 

@@ -157,7 +157,7 @@ public record AgreedSchema(
 
   private void noteLostColumns(Table table) {
     Map<String, Integer> filled = new HashMap<>();
-    table.allColumns().forEach(own -> filled.put(own.title(), own.original().filled()));
+    table.allColumns().forEach(column -> filled.put(column.title(), column.original().filled()));
     columns.forEach(
         (title, guess) -> {
           if (guess.mostlyFilled
@@ -177,13 +177,15 @@ public record AgreedSchema(
 
   /** A warning if an export has lost many rows. It is still used, because they may be erased. */
   public Optional<Diagnostic> shrinkageSince(AgreedSchema earlier) {
+    if (rows >= (1 - MAX_LOST) * earlier.rows) {
+      return Optional.empty();
+    }
     return Optional.of(
-            Diagnostic.warning(
-                "shrunk-export",
-                "The table has shrunk from %,d to %,d rows. It is used, because rows may have been erased; otherwise check the export.",
-                earlier.rows,
-                rows))
-        .filter(_ -> rows < (1 - MAX_LOST) * earlier.rows);
+        Diagnostic.warning(
+            "shrunk-export",
+            "The table has shrunk from %,d to %,d rows. It is used, because rows may have been erased; otherwise check the export.",
+            earlier.rows,
+            rows));
   }
 
   private static boolean isDamaged(long good, long bad, long goodBefore) {

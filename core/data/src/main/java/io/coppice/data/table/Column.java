@@ -127,7 +127,9 @@ public final class Column {
     }
     keepsWords |=
         declared
-            .filter(own -> own.kind() == ColumnSchema.Kind.CATEGORY || own.kind().role.isName())
+            .filter(
+                schema ->
+                    schema.kind() == ColumnSchema.Kind.CATEGORY || schema.kind().role.isName())
             .isPresent();
   }
 

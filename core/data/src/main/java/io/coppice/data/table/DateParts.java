@@ -76,10 +76,10 @@ public final class DateParts {
     for (Part part : PARTS) {
       if (part.within.equals(found.isEmpty() ? FOREVER : found.lastEntry().getValue().unit)) {
         columns.stream()
-            .filter(own -> part.rest(own).equals(Optional.of(rest)))
-            .filter(own -> !found.containsKey(own) && part.fits(own))
+            .filter(column -> part.rest(column).equals(Optional.of(rest)))
+            .filter(column -> !found.containsKey(column) && part.fits(column))
             .findFirst()
-            .ifPresent(own -> found.put(own, part));
+            .ifPresent(column -> found.put(column, part));
       }
     }
     return found;

@@ -110,9 +110,9 @@ public final class Mapping {
     forEach(
         key,
         pairs,
-        (own, common) -> {
-          if (target.put(own, text(key, common)) != null) {
-            throw wrong(common, "'%s' maps %s twice; keep one of the two.", key, own);
+        (local, common) -> {
+          if (target.put(local, text(key, common)) != null) {
+            throw wrong(common, "'%s' maps %s twice; keep one of the two.", key, local);
           }
         });
   }
@@ -227,7 +227,7 @@ public final class Mapping {
           Optional<Column> column = table.find(name);
           checkNotHidden(table, "words", name, column.isEmpty());
           refuseIf(column.isEmpty() && !isForNewRows, "%s", lacks(table, "words", name));
-          column.ifPresent(own -> translate(table, "words", own, pairs));
+          column.ifPresent(found -> translate(table, "words", found, pairs));
         });
     if (hasClasses()) {
       Optional<Column> label = LabelColumn.byTitle(table, Optional.empty());
@@ -236,7 +236,7 @@ public final class Mapping {
           "'classes' needs to know the label column; add 'label: COLUMN' with one of %s.",
           table.listed());
       refuseIf(!table.options().ranges().isEmpty(), "Write either 'classes' or 'ranges'.");
-      label.ifPresent(own -> translate(table, "classes", own, classes));
+      label.ifPresent(column -> translate(table, "classes", column, classes));
     }
   }
 

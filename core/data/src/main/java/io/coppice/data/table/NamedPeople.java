@@ -74,7 +74,8 @@ public final class NamedPeople extends SampleGroups {
 
     this.names = names;
     this.person = table.isPresent() ? table.get().person(names) : among(names);
-    if (describesNoPeople() && person.filter(own -> own.role() == ColumnRole.PEOPLE).isPresent()) {
+    if (describesNoPeople()
+        && person.filter(column -> column.role() == ColumnRole.PEOPLE).isPresent()) {
       throw new DataFormatException(
           "%s says 'people: none', but %s identifies people. Remove that line or, if the column"
               + " names machines or other things, add 'together: %2$s'.",
@@ -251,7 +252,9 @@ public final class NamedPeople extends SampleGroups {
   @Override
   public Optional<String> identifier() {
     return column()
-        .filter(name -> table.flatMap(own -> own.options().identifier()).equals(Optional.of(name)));
+        .filter(
+            name ->
+                table.flatMap(source -> source.options().identifier()).equals(Optional.of(name)));
   }
 
   @Override
@@ -259,7 +262,7 @@ public final class NamedPeople extends SampleGroups {
     if (table.isPresent() && rows.length == table.get().rows()) {
       return; // each row is a sample
     }
-    int window = table.map(own -> own.options().window()).orElse(1);
+    int window = table.map(source -> source.options().window()).orElse(1);
     if (table.isPresent() && table.get().options().stride() != window) {
       throw new DataFormatException(
           "With privacy.epsilon, windows must not overlap or skip rows; remove 'stride' from data.yaml.");
@@ -317,7 +320,7 @@ public final class NamedPeople extends SampleGroups {
   @Override
   protected Optional<Names> names(String title) {
     return table
-        .flatMap(own -> own.any(title))
+        .flatMap(source -> source.any(title))
         .or(() -> names.stream().findFirst())
         .map(column -> new Names(column.name(), sample -> name(column, sample)));
   }
@@ -325,7 +328,9 @@ public final class NamedPeople extends SampleGroups {
   @Override
   public Optional<Timeline> timeline() {
     groups();
-    return table.filter(_ -> !areMostlyNamed).flatMap(Table::time).map(time -> time.of(rows));
+    return areMostlyNamed
+        ? Optional.empty()
+        : table.flatMap(Table::time).map(time -> time.of(rows));
   }
 
   @Override
@@ -333,8 +338,8 @@ public final class NamedPeople extends SampleGroups {
     groups();
     List<Column> measured =
         table.stream()
-            .filter(own -> !areMostlyNamed && own.options().window() == 1)
-            .flatMap(own -> own.columns().stream())
+            .filter(source -> !areMostlyNamed && source.options().window() == 1)
+            .flatMap(source -> source.columns().stream())
             .filter(
                 column ->
                     column.role() == ColumnRole.VALUES

@@ -63,7 +63,7 @@ public final class OptionFiles {
     File[] folders =
         depth == 0 || Files.exists(right)
             ? null
-            : directory.toFile().listFiles(one -> !one.isHidden() && one.isDirectory());
+            : directory.toFile().listFiles(file -> !file.isHidden() && file.isDirectory());
     Stream<String> inner =
         Stream.of(Objects.requireNonNullElse(folders, new File[0]))
             .sorted()

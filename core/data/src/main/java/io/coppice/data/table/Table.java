@@ -271,14 +271,14 @@ public final class Table {
                 .toList(),
             notes);
     time.ifPresent(
-        own ->
+        column ->
             notes.warnIf(
-                own.missing() > 0,
+                column.missing() > 0,
                 "missing-times",
                 "%,d of %,d rows have no readable %s, so they get the time of the row above.",
-                own.missing(),
+                column.missing(),
                 rows,
-                own.column().name()));
+                column.column().name()));
   }
 
   /** The name of a file, once for each of its rows. */
@@ -305,7 +305,7 @@ public final class Table {
       String name =
           find(title)
               .map(Column::name)
-              .filter(own -> !header.contains(own))
+              .filter(found -> !header.contains(found))
               .orElse(Notation.composed(title));
       // Pandas writes the index of its rows as a first column without a name.
       String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
@@ -453,10 +453,10 @@ public final class Table {
     return column.hasManyNumbers()
         && person(names(LabelColumn.of(this, Optional.empty())))
             .filter(
-                own ->
-                    own.role() != ColumnRole.THINGS
-                        && own.different() >= ColumnRole.MANY
-                        && own.filled() >= CellMarks.NUMBERS * rows)
+                person ->
+                    person.role() != ColumnRole.THINGS
+                        && person.different() >= ColumnRole.MANY
+                        && person.filled() >= CellMarks.NUMBERS * rows)
             .isEmpty();
   }
 
@@ -669,7 +669,7 @@ public final class Table {
    */
   private boolean isDropped(String title) {
     List<String> unknown =
-        all.keySet().stream().filter(own -> options.guess(own).isEmpty()).toList();
+        all.keySet().stream().filter(name -> options.guess(name).isEmpty()).toList();
     return options.guess(title).isPresent() && NearMiss.of(title, unknown).isEmpty();
   }
 
@@ -692,7 +692,7 @@ public final class Table {
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     label.ifPresent(this::noteUnlistedClasses);
     for (Column column : columns()) {
-      if (column.declared().filter(own -> own.kind().role == ColumnRole.VALUES).isEmpty()
+      if (column.declared().filter(schema -> schema.kind().role == ColumnRole.VALUES).isEmpty()
           || label.equals(Optional.of(column))) {
         continue;
       }
@@ -726,7 +726,7 @@ public final class Table {
                 .toList());
     int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
     allColumns().forEach(column -> column.reorder(order));
-    time = time.map(own -> own.reordered(order));
+    time = time.map(column -> column.reordered(order));
     isReordered = !Arrays.equals(order, allRows());
     lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
     return series.stream().map(List::size).toList();

@@ -1,15 +1,15 @@
 package io.coppice.data.statistics;
 
-import io.coppice.common.Diagnostic;
-import io.coppice.data.table.schema.SchemaInference;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.data.table.schema.SchemaInference;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ class TableHistogramsTest {
   private static final List<String> WILD = List.of("", "0", "-0.0", "1e30", "-1e30", "1e-40");
 
   @TempDir private Path directory;
-private boolean trainsWithNoise = true;
+  private boolean trainsWithNoise = true;
 
   private Dataset table(String name, int rows, IntFunction<String> row) throws IOException {
     Stream<String> lines = IntStream.range(0, rows).mapToObj(row);
@@ -46,7 +46,8 @@ private boolean trainsWithNoise = true;
             "operator",
             200,
             i -> "P%d,%s,%s,%s".formatted(i, 20 + i / 10.0, i % 47 / 4.0, label.apply(i)));
-    return new TableHistograms(SchemaInference.schemaOf(own, own.spec()).withLinearInputs(), trainsWithNoise);
+    return new TableHistograms(
+        SchemaInference.schemaOf(own, own.spec()).withLinearInputs(), trainsWithNoise);
   }
 
   private static long[] sum(TableHistograms histograms, Dataset table) {
@@ -65,7 +66,7 @@ private boolean trainsWithNoise = true;
   @Tag("slow")
   void onePersonChangesTheSumByAtMostTheSensitivity(int seed) throws IOException {
     Random random = new Random(seed);
-trainsWithNoise = seed > 3;
+    trainsWithNoise = seed > 3;
     IntFunction<Object> label = i -> seed % 2 == 1 ? i * 1.01 : i % 2 == 0 ? "ill" : "well";
     IntFunction<Object> cell = i -> i < WILD.size() ? WILD.get(i) : random.nextDouble(60);
     TableHistograms histograms = histograms(label);
@@ -117,7 +118,9 @@ trainsWithNoise = seed > 3;
     DataSpec spec = found.proposal().spec();
     assertThat(found.people()).isCloseTo(5000, within(40L));
     assertThat(spec.shares().getFirst()).isCloseTo(0.104, within(0.01));
-    assertThat(found.proposal().notes()).map(Diagnostic::code).containsExactlyInAnyOrder("outside-schema", "unknown-classes");
+    assertThat(found.proposal().notes())
+        .map(Diagnostic::code)
+        .containsExactlyInAnyOrder("outside-schema", "unknown-classes");
     Feature.Number age = (Feature.Number) spec.columns().getFirst();
     assertThat(age.mean()).isCloseTo(55, within(3.0));
     assertThat(age.ramps().orElseThrow().knots().getLast()).isBetween(80.0, 110.0);
@@ -151,32 +154,37 @@ trainsWithNoise = seed > 3;
     assertThat(age.ramps().orElseThrow().linear()).isTrue();
   }
 
-@Test
-void aTrainingWithoutNoiseLearnsTheNumberOfRows() throws IOException {
-trainsWithNoise = false;
-TableHistograms histograms = histograms(i -> i % 2);
-Dataset visits = table("visits", 3300, i -> "P%d,%d.5,1.5,%d".formatted(i / 11, 20 + i % 19, i % 2));
+  @Test
+  void aTrainingWithoutNoiseLearnsTheNumberOfRows() throws IOException {
+    trainsWithNoise = false;
+    TableHistograms histograms = histograms(i -> i % 2);
+    Dataset visits =
+        table("visits", 3300, i -> "P%d,%d.5,1.5,%d".formatted(i / 11, 20 + i % 19, i % 2));
 
-TableHistograms.Result found = histograms.read(sum(histograms, visits), 3.0 * TableHistograms.PERSON, 1);
+    TableHistograms.Result found =
+        histograms.read(sum(histograms, visits), 3.0 * TableHistograms.PERSON, 1);
 
-assertThat(List.of(found.people(), found.rows())).containsExactly(300L, 3300L);
-}
+    assertThat(List.of(found.people(), found.rows())).containsExactly(300L, 3300L);
+  }
 
-/** Counting windows would let one row shift all later ones. */
-@Test
-void eachRowOfOverlappingWindowsCountsOnce() throws IOException {
-trainsWithNoise = false;
-TableHistograms histograms = histograms(i -> i % 2);
-Files.writeString(directory.resolve("data.yaml"), "window: 8\nstride: 3\nignore: [patient]");
-Dataset series = table("series", 201, i -> ",%d.5,%d.5,%d".formatted(20 + i % 19, i % 7, i / 20 % 2));
+  /** Counting windows would let one row shift all later ones. */
+  @Test
+  void eachRowOfOverlappingWindowsCountsOnce() throws IOException {
+    trainsWithNoise = false;
+    TableHistograms histograms = histograms(i -> i % 2);
+    Files.writeString(directory.resolve("data.yaml"), "window: 8\nstride: 3\nignore: [patient]");
+    Dataset series =
+        table("series", 201, i -> ",%d.5,%d.5,%d".formatted(20 + i % 19, i % 7, i / 20 % 2));
 
-assertThat(histograms.read(sum(histograms, series), 0, 0).rows()).isEqualTo(201);
-}
+    assertThat(histograms.read(sum(histograms, series), 0, 0).rows()).isEqualTo(201);
+  }
 
-@Test
-void wholeNumbersGetOneKnotEach() throws IOException {
-Dataset all = table("all", 4000, i -> "P%d,%d.5,%d,%d".formatted(i, i % 50, i % 5, i % 2));
-Feature.Number dose = (Feature.Number) ExactHistograms.of(SchemaInference.schemaOf(all, all.spec()), all).columns().getLast();
-assertThat(dose.ramps().orElseThrow().knots()).startsWith(0.0, 1.0, 2.0, 3.0, 4.0);
-}
+  @Test
+  void wholeNumbersGetOneKnotEach() throws IOException {
+    Dataset all = table("all", 4000, i -> "P%d,%d.5,%d,%d".formatted(i, i % 50, i % 5, i % 2));
+    Feature.Number dose =
+        (Feature.Number)
+            ExactHistograms.of(SchemaInference.schemaOf(all, all.spec()), all).columns().getLast();
+    assertThat(dose.ramps().orElseThrow().knots()).startsWith(0.0, 1.0, 2.0, 3.0, 4.0);
+  }
 }

@@ -116,7 +116,6 @@ class MappingTest {
     assertThat(inputs(mapped.preprocessPrivately(run, input()))).isEqualTo(expected);
     assertThat(inputs(mapped.preprocessByRecord(run, input()))).isEqualTo(expected);
     assertThat(new ExpectedSchema(mapped).differences(run, true)).isEmpty();
-    
   }
 
   @Test
@@ -146,11 +145,11 @@ class MappingTest {
     assertThat(new ExpectedSchema(data).shown()).containsEntry("missing", List.of("crp"));
   }
 
-
   @Test
   void anOwnerIsToldOfClassesThatTheSchemaLacks() throws IOException {
     UnaryOperator<String> export = text -> text.replace("ill", "1").replace("well", "0");
-    assertThat(MappingAdvice.onUnknownClasses(read(export, ""), run).orElseThrow()).contains("'classes: {0: well, 1: ill}'");
+    assertThat(MappingAdvice.onUnknownClasses(read(export, ""), run).orElseThrow())
+        .contains("'classes: {0: well, 1: ill}'");
     assertThat(
             MappingAdvice.onUnknownClasses(read(export, "classes: {0: well}"), run).orElseThrow())
         .contains("'classes: {1: CLASS}'");

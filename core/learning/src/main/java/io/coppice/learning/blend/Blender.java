@@ -164,7 +164,7 @@ public final class Blender {
       return new Blend(
           mix.weights,
           mix.weights.trees() > 0 ? Optional.of(trees.first(mix.trees)) : Optional.empty(),
-          Optional.of(network).filter(_ -> mix.weights.network() > 0),
+          mix.weights.network() > 0 ? Optional.of(network) : Optional.empty(),
           0,
           1);
     }

@@ -74,7 +74,7 @@ public final class BlendGraph extends GraphPart {
     List<String> parts = new ArrayList<>();
     parts.add(node("Mul", answers(COMMON + outputs.getFirst()), factor(2)));
     blend.trees().ifPresent(trees -> parts.add(node("Mul", own(trees(trees)), factor(0))));
-    blend.network().ifPresent(own -> parts.add(node("Mul", own(network(own)), factor(1))));
+    blend.network().ifPresent(model -> parts.add(node("Mul", own(network(model)), factor(1))));
     String mean = node("Sum", parts.toArray(String[]::new));
     if (!network.predictsNumber()) {
       String least = PREFIX + "least";

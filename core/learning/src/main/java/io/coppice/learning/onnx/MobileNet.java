@@ -167,9 +167,9 @@ public enum MobileNet {
       int layer = layers++;
       int inputs = maps.channels() / groups;
       float[] weights =
-          file.map(own -> channelsFirst(own.weights(layer), kernel * kernel, maps.channels()))
+          file.map(stored -> channelsFirst(stored.weights(layer), kernel * kernel, maps.channels()))
               .orElseGet(() -> new float[outputs * inputs * kernel * kernel]);
-      float[] biases = file.map(own -> own.biases(layer)).orElseGet(() -> new float[outputs]);
+      float[] biases = file.map(stored -> stored.biases(layer)).orElseGet(() -> new float[outputs]);
       graph
           .addInitializer(
               Protos.tensor(name + ".weight", List.of(outputs, inputs, kernel, kernel), weights))

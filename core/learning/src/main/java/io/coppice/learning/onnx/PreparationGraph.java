@@ -145,7 +145,10 @@ public final class PreparationGraph {
       int index = k;
       String gap = name + "/gap" + k;
       String codes =
-          values(gap, gaps, own -> index < own.size() ? own.get(index).floatValue() : Float.NaN);
+          values(
+              gap,
+              gaps,
+              listed -> index < listed.size() ? listed.get(index).floatValue() : Float.NaN);
       missing =
           node(
               "Or",

@@ -111,7 +111,7 @@ final class CutLayer {
       int column = first + c;
       Arrays.setAll(places[c], row -> column + row * channels);
     }
-    bias.ifPresent(own -> Arrays.setAll(places[channels], row -> own.offset() + row));
+    bias.ifPresent(tensor -> Arrays.setAll(places[channels], row -> tensor.offset() + row));
     return places;
   }
 

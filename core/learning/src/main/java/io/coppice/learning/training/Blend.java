@@ -135,9 +135,9 @@ public record Blend(
     checkArgument(
         trees.stream()
             .allMatch(
-                own ->
-                    own.outputs() == common.classes()
-                        && Arrays.stream(own.inputs()).allMatch(input -> input < inputs)),
+                forest ->
+                    forest.outputs() == common.classes()
+                        && Arrays.stream(forest.inputs()).allMatch(input -> input < inputs)),
         "The trees of the blend do not fit its network.");
   }
 }

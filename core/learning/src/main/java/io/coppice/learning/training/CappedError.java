@@ -74,8 +74,8 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
   private static double[] byRecord(Dataset data, IntToDoubleFunction errors) {
     return Stream.of(data.records())
         .mapToDouble(
-            own ->
-                IntStream.of(own)
+            rows ->
+                IntStream.of(rows)
                     .filter(data::isKnown)
                     .mapToDouble(errors)
                     .average()

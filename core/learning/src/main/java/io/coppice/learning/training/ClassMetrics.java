@@ -93,7 +93,7 @@ public record ClassMetrics(
         IntStream.range(0, samples.size()).filter(label -> samples.get(label) > 0).toArray();
     double limit = Math.min(RARE, 0.5 / present.length);
     return Arrays.stream(present)
-        .reduce((one, other) -> samples.get(other) < samples.get(one) ? other : one)
+        .reduce((rarest, other) -> samples.get(other) < samples.get(rarest) ? other : rarest)
         .stream()
         .filter(label -> share(label) < limit)
         .findFirst();

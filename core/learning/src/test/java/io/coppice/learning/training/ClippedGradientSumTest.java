@@ -1,7 +1,5 @@
 package io.coppice.learning.training;
 
-import java.util.BitSet;
-import io.coppice.pruning.Units;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,10 +15,12 @@ import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.pruning.UnitMasks;
+import io.coppice.pruning.Units;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Function;
@@ -101,9 +101,9 @@ class ClippedGradientSumTest {
     Dataset data =
         Dataset.ofFloats(new Dataset.Shape(3, 1, 1, 2), new float[][] {{1, -2, 3}}, new int[] {1});
     Units units = Units.of(network.stack());
-BitSet active = units.all();
-units.groups().forEach(group -> Arrays.stream(group.units()).skip(16).forEach(active::clear));
-Mask mask = new UnitMasks(units, network.layout()).mask(active);
+    BitSet active = units.all();
+    units.groups().forEach(group -> Arrays.stream(group.units()).skip(16).forEach(active::clear));
+    Mask mask = new UnitMasks(units, network.layout()).mask(active);
     float[] model = InitialParameters.of(network, 1);
     // Importance needs all units, so this trainer cuts none.
     float[] step =

@@ -1,15 +1,14 @@
 package io.coppice.learning.training;
 
-import io.coppice.common.Numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
-import io.coppice.pruning.UnitMasks;
 import java.util.Arrays;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -18,7 +17,8 @@ class ClippedTrainerTest {
 
   private static final Architecture NETWORK = new Architecture("tabular", 4, 1, 1, 2);
   private static final Loss LOSS = Loss.SOFTMAX_CROSS_ENTROPY;
-  private static final Mask MASK = Mask.ofNonZero(NETWORK.layout(), Numbers.floats(NETWORK.layout().size(), i -> i % 3));
+  private static final Mask MASK =
+      Mask.ofNonZero(NETWORK.layout(), Numbers.floats(NETWORK.layout().size(), i -> i % 3));
 
   private final float[] model = InitialParameters.of(NETWORK, 1);
   private final ClippedTrainer trainer = new ClippedTrainer(NETWORK, LOSS, 2);
@@ -30,18 +30,22 @@ class ClippedTrainerTest {
   }
 
   private float[] delta(float size, float[] importance, int... samples) {
-    return trainer.train(rows(size), samples, model, MASK, 0.1, importance, () -> true).activeDelta();
+    return trainer
+        .train(rows(size), samples, model, MASK, 0.1, importance, () -> true)
+        .activeDelta();
   }
 
   @Test
   void shortGradientsGivePlainSgdAndItsImportance() {
-float[] expected = new float[model.length];
-float[] importance = new float[model.length];
+    float[] expected = new float[model.length];
+    float[] importance = new float[model.length];
     int[] samples = {0, 0, 0, 1};
     LocalUpdate plain =
-        new LocalTrainer(NETWORK, LOSS, 2).train(rows(0.1f), samples, 2, model, MASK, 0.1, expected);
-    assertThat(delta(0.1f, importance, samples)).containsExactly(plain.activeDelta(), within(1e-6f));
-assertThat(importance).containsExactly(expected, within(1e-5f));
+        new LocalTrainer(NETWORK, LOSS, 2)
+            .train(rows(0.1f), samples, 2, model, MASK, 0.1, expected);
+    assertThat(delta(0.1f, importance, samples))
+        .containsExactly(plain.activeDelta(), within(1e-6f));
+    assertThat(importance).containsExactly(expected, within(1e-5f));
   }
 
   @Test
@@ -52,11 +56,12 @@ assertThat(importance).containsExactly(expected, within(1e-5f));
         .isCloseTo(0.2, within(1e-4));
   }
 
-
   @Test
   void noModelGivesAPersonMoreThanTheCap() {
-    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, MASK, rows(1e6f))).containsExactlyInAnyOrder(0, 1.5);
+    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, MASK, rows(1e6f)))
+        .containsExactlyInAnyOrder(0, 1.5);
     Arrays.fill(model, Float.NaN);
-    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, MASK, rows(1))).containsExactly(1.5, 1.5);
+    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, MASK, rows(1)))
+        .containsExactly(1.5, 1.5);
   }
 }

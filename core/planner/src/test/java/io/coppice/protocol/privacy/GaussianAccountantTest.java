@@ -1,6 +1,5 @@
 package io.coppice.protocol.privacy;
 
-import io.coppice.run.TestRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -10,6 +9,7 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Plans;
+import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
@@ -26,7 +26,6 @@ import java.nio.IntBuffer;
 import java.security.KeyPair;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;

@@ -1,45 +1,34 @@
 package io.coppice.run.validation;
 
-import io.coppice.planner.Recipe;
-import io.coppice.schemas.Validity;
-import io.coppice.schemas.RoundValidated;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
+import io.coppice.planner.Recipe;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.PruningDecision;
-import io.coppice.run.policy.RoundOutcome;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.PolicyFigure;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.Validity;
 import java.security.KeyPair;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntToDoubleFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What follows from the validation sums of three partners, also if one of them lies. */
-
 class ValidationCurveTest {
 
   private static final KeyPair KEY = Signatures.newKeyPair();
 
   private final Random random = new Random(1);
-  
+
   private ValidationCurve curve;
 
   private static TrainingPlan table(String... settings) {
@@ -50,26 +39,28 @@ class ValidationCurveTest {
             .set("data.classes=[a, b]")
             .set("data.columns=[{name: x, kind: number}]");
     Stream.of(settings).forEach(given::set);
-    return
-        TrainingPlan.of(
-            RunPlanner.plan(given, Facts.of(Purpose.OPERATOR).with(LocalPartners.of(3, _ -> KEY)))
-                .definition(),
-            0);
-    }
+    return TrainingPlan.of(
+        RunPlanner.plan(given, Facts.of(Purpose.OPERATOR).with(LocalPartners.of(3, _ -> KEY)))
+            .definition(),
+        0);
+  }
 
-/** Two partners report these errors. */
-private void validate(IntToDoubleFunction error, UnaryOperator<float[]> third, String... settings) {
-TrainingPlan run = table(settings);
-curve = new ValidationCurve(run);
-for (int round = 0; round < 50; round++) {
-float[] sum = ValidationSums.upload(error.applyAsDouble(round), 1);
-float[] other = third.apply(sum.clone());
-for (int i = 0; i < sum.length; i++) { sum[i] = 2 * sum[i] + other[i]; }
-assertThat(curve.awaitsSumsOf(round)).isTrue();
-curve.take(ValidationSums.score(run, round, sum));
-assertThat(curve.awaitsSumsOf(round)).isFalse();
-}
-}
+  /** Two partners report these errors. */
+  private void validate(
+      IntToDoubleFunction error, UnaryOperator<float[]> third, String... settings) {
+    TrainingPlan run = table(settings);
+    curve = new ValidationCurve(run);
+    for (int round = 0; round < 50; round++) {
+      float[] sum = ValidationSums.upload(error.applyAsDouble(round), 1);
+      float[] other = third.apply(sum.clone());
+      for (int i = 0; i < sum.length; i++) {
+        sum[i] = 2 * sum[i] + other[i];
+      }
+      assertThat(curve.awaitsSumsOf(round)).isTrue();
+      curve.take(ValidationSums.score(run, round, sum));
+      assertThat(curve.awaitsSumsOf(round)).isFalse();
+    }
+  }
 
   private static double falling(int round) {
     return 1 - 0.015 * round;
@@ -77,38 +68,43 @@ assertThat(curve.awaitsSumsOf(round)).isFalse();
 
   @Test
   void theBestRoundIsTheLastUnlessTheModelOverfits() {
-validate(ValidationCurveTest::falling, same -> same);
-assertThat(curve.bestRound(49)).contains(49);
-validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same);
-assertThat(curve.bestRound(49)).contains(5);
-}
+    validate(ValidationCurveTest::falling, same -> same);
+    assertThat(curve.bestRound(49)).contains(49);
+    validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same);
+    assertThat(curve.bestRound(49)).contains(5);
+  }
 
-@Test void onlyPrunedModelsCompete() {
-validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same, "pruning.policy=prunefl");
-assertThat(curve.bestRound(49)).contains(30);
-}
+  @Test
+  void onlyPrunedModelsCompete() {
+    validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same, "pruning.policy=prunefl");
+    assertThat(curve.bestRound(49)).contains(30);
+  }
 
-@Test void provenScoresReplaceReportedOnes() {
-validate(ValidationCurveTest::falling, same -> same);
-curve.prove(List.of(new RoundValidated(48, 1.5, 0.1, 1.0, Validity.VALID)));
-curve.take(new RoundValidated(5, 0.0, 0.0, 1.0, Validity.VALID));
+  @Test
+  void provenScoresReplaceReportedOnes() {
+    validate(ValidationCurveTest::falling, same -> same);
+    curve.prove(List.of(new RoundValidated(48, 1.5, 0.1, 1.0, Validity.VALID)));
+    curve.take(new RoundValidated(5, 0.0, 0.0, 1.0, Validity.VALID));
 
-assertThat(curve.near(49).orElseThrow().error()).isEqualTo(1.5);
-assertThat(curve.after(5)).isEmpty();
-}
+    assertThat(curve.near(49).orElseThrow().error()).isEqualTo(1.5);
+    assertThat(curve.after(5)).isEmpty();
+  }
 
-@Test void ownersAreAskedAboutAWiderNetworkAndAboutPruneFl() {
-String steps = "training.local-steps=20";
-assertThat(Recipe.deviations(table(steps))).isEmpty();
-assertThat(Recipe.deviations(table(steps, "model.width=8"))).isEmpty();
-assertThat(Recipe.deviations(table(steps, "pruning.policy=units"))).isEmpty();
-assertThat(Recipe.deviations(table(steps, "model.width=65"))).containsOnlyKeys("model.width");
-assertThat(Recipe.deviations(table(steps, "pruning.policy=prunefl"))).containsKey("pruning.policy");
-}
+  @Test
+  void ownersAreAskedAboutAWiderNetworkAndAboutPruneFl() {
+    String steps = "training.local-steps=20";
+    assertThat(Recipe.deviations(table(steps))).isEmpty();
+    assertThat(Recipe.deviations(table(steps, "model.width=8"))).isEmpty();
+    assertThat(Recipe.deviations(table(steps, "pruning.policy=units"))).isEmpty();
+    assertThat(Recipe.deviations(table(steps, "model.width=65"))).containsOnlyKeys("model.width");
+    assertThat(Recipe.deviations(table(steps, "pruning.policy=prunefl")))
+        .containsKey("pruning.policy");
+  }
 
-@Test void aSmallPartnerLeavesNoScore() {
-validate(round -> 0.01 * round, _ -> ValidationSums.abstention(random));
-assertThat(curve.abstention().orElseThrow()).contains("too few people");
+  @Test
+  void aSmallPartnerLeavesNoScore() {
+    validate(round -> 0.01 * round, _ -> ValidationSums.abstention(random));
+    assertThat(curve.abstention().orElseThrow()).contains("too few people");
     assertThat(curve.bestRound(49)).isEmpty();
   }
 
@@ -129,8 +125,8 @@ assertThat(curve.abstention().orElseThrow()).contains("too few people");
   @ValueSource(floats = {-5, 1e6f, Float.NaN})
   void anImpossibleErrorDecidesNothing(float lie) {
     validate(ValidationCurveTest::falling, _ -> new float[] {1, lie, 1, 0});
-assertThat(curve.has(Validity.IMPOSSIBLE)).isTrue();
-assertThat(curve.bestRound(49)).isEmpty();
+    assertThat(curve.has(Validity.IMPOSSIBLE)).isTrue();
+    assertThat(curve.bestRound(49)).isEmpty();
   }
 
   @Test
@@ -138,5 +134,4 @@ assertThat(curve.bestRound(49)).isEmpty();
     validate(ValidationCurveTest::falling, honest -> new float[] {1e6f, honest[1], 1, 0});
     assertThat(curve.has(Validity.IMPOSSIBLE)).isTrue();
   }
-
 }

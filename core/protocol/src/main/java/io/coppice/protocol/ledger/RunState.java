@@ -1057,10 +1057,11 @@ public final class RunState {
                 run.definition().getShardValues())
             : null;
     List<Unblinding> unblindings =
-        roundKeepers().stream()
-            .filter(_ -> dropped == null)
-            .map(keeper -> new Unblinding(keeper, participants.get(keeper).getSubmission()))
-            .toList();
+        dropped != null
+            ? List.of()
+            : roundKeepers().stream()
+                .map(keeper -> new Unblinding(keeper, participants.get(keeper).getSubmission()))
+                .toList();
     RoundClosed closed =
         new RoundClosed(
             round(),
@@ -1093,7 +1094,7 @@ public final class RunState {
     return run.definition().getTraining().getClip()
         ? Outliers.factors(
             contributors.stream()
-                .map(one -> Math.sqrt(participants.get(one.getAgentId()).getSquares()))
+                .map(agent -> Math.sqrt(participants.get(agent.getAgentId()).getSquares()))
                 .toList())
         : List.of();
   }

@@ -119,7 +119,9 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
             .sslContext(TrustedAuthorities.with(Optional.empty()));
     HttpRequest.Builder request = HttpRequest.newBuilder(address).timeout(FIRST_BYTE);
     proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
-    proxy.flatMap(Proxy::credentials).ifPresent(own -> request.header("Proxy-Authorization", own));
+    proxy
+        .flatMap(Proxy::credentials)
+        .ifPresent(login -> request.header("Proxy-Authorization", login));
     HttpClient client = builder.build();
     try {
       return client

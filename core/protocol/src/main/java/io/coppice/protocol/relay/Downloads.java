@@ -97,7 +97,7 @@ final class Downloads {
             "Receiving",
             missing.stream().map(Named::place),
             missing.stream()
-                .mapToLong(one -> one.length() - values.get(one.digest()).length)
+                .mapToLong(part -> part.length() - values.get(part.digest()).length)
                 .sum());
     Set<Named> wrong = new HashSet<>();
     for (long received = 0; !missing.isEmpty(); ) {

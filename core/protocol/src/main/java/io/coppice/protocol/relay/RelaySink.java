@@ -180,8 +180,7 @@ final class RelaySink implements RecordSink {
       start = System.nanoTime();
       boolean commits = mayCommit && sent + body.length == bytes;
       String path = "/v1/writes/" + id + (commits ? "?parts=" + (parts + 1) : "/" + parts);
-      if (!purpose.isEmpty()
-          && !hasTriedCommit) { // an earlier commit may have closed the round
+      if (!purpose.isEmpty() && !hasTriedCommit) { // an earlier commit may have closed the round
         path += (commits ? "&" : "?") + purpose;
       }
       Request request =

@@ -95,7 +95,7 @@ class CachedFileTest {
             .limit(8)
             .toList();
 
-    all.forEach(one -> assertThat(one.join()).isEqualTo(CONTENT));
+    all.forEach(download -> assertThat(download.join()).isEqualTo(CONTENT));
     assertThat(file.path().getParent().toFile().list()).containsExactly("right");
   }
 

@@ -31,7 +31,7 @@ class RecordCacheTest {
       all.add(new Wire.Named(v, new Place(Topic.UPDATES, 0), v, value.length, digest));
       assertThat(cache.read(all.getFirst())).hasSize(100_000);
     }
-    assertThat(all.stream().mapToInt(one -> cache.read(one).length).sum())
+    assertThat(all.stream().mapToInt(cached -> cache.read(cached).length).sum())
         .isBetween(700_000, 1_000_000);
     assertThat(foreign).exists();
   }

@@ -710,7 +710,7 @@ public final class Settings {
   /** Those that users can set. */
   public static final List<Setting<?>> ALL =
       STORED.stream()
-          .filter(one -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETERS).contains(one))
+          .filter(setting -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETERS).contains(setting))
           .toList();
 
   private Settings() {}
@@ -806,8 +806,8 @@ public final class Settings {
   @SuppressWarnings("unchecked") // settings with the same key have the same type
   private static <T> Setting<T> ofAlgorithm(Setting<T> general, TrainingRun run) {
     return Algorithm.of(run).dependentDefaults().stream()
-        .filter(own -> own.key().equals(general.key()))
-        .map(own -> (Setting<T>) own)
+        .filter(setting -> setting.key().equals(general.key()))
+        .map(setting -> (Setting<T>) setting)
         .findFirst()
         .orElse(general);
   }

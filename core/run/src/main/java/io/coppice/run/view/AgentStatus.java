@@ -48,7 +48,8 @@ public final class AgentStatus {
       rejections.merge(e.getReason(), 1, Integer::sum);
       newest.put(e.getReason(), e);
     } else if (event instanceof LedgerEvent.Closed(var closed)
-        && closed.getContributors().stream().anyMatch(one -> one.getAgentId().equals(agentId))) {
+        && closed.getContributors().stream()
+            .anyMatch(agent -> agent.getAgentId().equals(agentId))) {
       counted++;
       lastCounted = closed.getRound();
     }

@@ -118,16 +118,14 @@ public record Assessment(Level level, String text) {
         curve.newest().isPresent() || run.run().definition().getEarlierError() != null;
     if (run.run().validatesEachRound() && curve.near(round).isEmpty() && wasValidated) {
       // Abstaining at the end must not undo the bad scores before.
-      return curve
-          .newest()
-          .flatMap(score -> regression(run, score))
-          .or(
-              () ->
-                  Optional.of(
-                          new Assessment(
-                              Level.UNVALIDATED,
-                              "The partners have not validated this model, unlike earlier ones, so wrong labels could go unnoticed."))
-                      .filter(_ -> !isTested));
+      Optional<Assessment> earlier = curve.newest().flatMap(score -> regression(run, score));
+      if (earlier.isPresent() || isTested) {
+        return earlier;
+      }
+      return Optional.of(
+          new Assessment(
+              Level.UNVALIDATED,
+              "The partners have not validated this model, unlike earlier ones, so wrong labels could go unnoticed."));
     }
     return curve
         .near(round)
@@ -188,11 +186,13 @@ public record Assessment(Level level, String text) {
         run.run().definition().getPrivacy().getCalibrationRounds() > 0
             && round >= 0
             && round < run.run().trainingRounds();
+    if (!isBiased) {
+      return Optional.empty();
+    }
     return Optional.of(
-            new Assessment(
-                Level.UNVALIDATED,
-                "The model is from before the last rounds, which correct its bias, so it may predict far too low amounts."))
-        .filter(_ -> isBiased);
+        new Assessment(
+            Level.UNVALIDATED,
+            "The model is from before the last rounds, which correct its bias, so it may predict far too low amounts."));
   }
 
   static Assessment ofNoisyScore(ValidationCurve curve, ValidationScore score) {

@@ -66,7 +66,7 @@ public final class Outages {
   public Optional<String> summary() {
     List<String> partners =
         missed.entrySet().stream()
-            .map(one -> "%s in %d of %d".formatted(one.getKey(), one.getValue(), sums))
+            .map(entry -> "%s in %d of %d".formatted(entry.getKey(), entry.getValue(), sums))
             .toList();
     return Stream.of(
             sentence("Partners were missing from the sums: %s.", partners),
@@ -74,7 +74,7 @@ public final class Outages {
                 "Dropped rounds, which count towards epsilon but changed nothing: no. %s.",
                 dropped))
         .flatMap(Optional::stream)
-        .reduce((one, more) -> one + " " + more);
+        .reduce((text, more) -> text + " " + more);
   }
 
   private static Optional<String> sentence(String format, List<String> items) {

@@ -36,7 +36,7 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
       return new PrivacyGuarantee(0, List.of());
     }
     Map<String, TrainingPlan> others = new HashMap<>();
-    run.continuesFrom().ifPresent(_ -> all.get().forEach(one -> others.put(one.id(), one)));
+    run.continuesFrom().ifPresent(_ -> all.get().forEach(plan -> others.put(plan.id(), plan)));
     List<String> limits = new ArrayList<>();
     List<String> counted = new ArrayList<>();
     List<String> bare = new ArrayList<>();

@@ -70,7 +70,9 @@ public record PruningSavings(List<Row> rows, String note) {
       model.ifPresent(pruned -> rows.addAll(size(pruned)));
     }
     boolean hasZeros =
-        model.filter(one -> !UnitPruning.isCut(one.architecture(), one.mask())).isPresent();
+        model
+            .filter(pruned -> !UnitPruning.isCut(pruned.architecture(), pruned.mask()))
+            .isPresent();
     return new PruningSavings(
         rows,
         "Traffic counts updates, sums and masks, without the ledger and checkpoints. "

@@ -62,9 +62,9 @@ public final class RunJson {
     if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
       node.put("withoutNoise", PrivacyGuarantee.WITHOUT_NOISE);
     }
-    run.mask()
-        .filter(_ -> run.run().algorithm().trainsNetwork())
-        .ifPresent(mask -> node.put("density", mask.density()));
+    if (run.mask().isPresent() && run.run().algorithm().trainsNetwork()) {
+      node.put("density", run.mask().get().density());
+    }
     run.newestVerdict()
         .ifPresent(verdict -> verdict.writeTo(node.put("evaluatedRound", verdict.round())));
     return node;
@@ -112,9 +112,9 @@ public final class RunJson {
                     .put("density", mask.density())
                     .put("activeParameters", mask.activeParameters()));
     run.newestClosedRound().ifPresent(last -> node.set("lastRound", of(run, last)));
-    TimeLeft.stallsAt(run)
-        .filter(_ -> run.standing() == RunView.Standing.RUNNING)
-        .ifPresent(at -> node.put("stallsAt", at.toString()));
+    if (run.standing() == RunView.Standing.RUNNING) {
+      TimeLeft.stallsAt(run).ifPresent(at -> node.put("stallsAt", at.toString()));
+    }
     if (run.standing() == RunView.Standing.RUNNING && run.lastClosedRound() >= 0) {
       node.put("secondsPerRound", TimeLeft.recentSecondsPerRound(run));
       TimeLeft.seconds(run).ifPresent(left -> node.put("secondsLeft", left));

@@ -299,7 +299,7 @@ public final class RunView implements AutoCloseable {
       }
       case LedgerEvent.Closed(var closed) -> {
         at(closed.getRound()).contributors = closed.getContributors().size();
-        closed.getContributors().forEach(one -> troubles.remove(one.getAgentId()));
+        closed.getContributors().forEach(agent -> troubles.remove(agent.getAgentId()));
         slow.take(closed, records.state().agents());
         outages.take(closed);
       }
@@ -680,9 +680,10 @@ public final class RunView implements AutoCloseable {
    */
   public Optional<UpdateRejected> stuckBecause() {
     Collection<Participant> participants = records.state().participants().values();
-    return openRound()
-        .filter(_ -> participants.stream().allMatch(p -> p.getStatus() == Status.REJECTED))
-        .map(_ -> newestRejections.getFirst());
+    boolean isStuck =
+        openRound().isPresent()
+            && participants.stream().allMatch(p -> p.getStatus() == Status.REJECTED);
+    return isStuck ? Optional.of(newestRejections.getFirst()) : Optional.empty();
   }
 
   /** The newest mask; empty before the first. */
@@ -792,9 +793,10 @@ public final class RunView implements AutoCloseable {
 
   /** On the model that the run began with, unless the run was to make it smaller. */
   Optional<MetricsSummary> comparableStart() {
-    return firstVerdict()
-        .filter(_ -> run.firstRound() == 0 && masks.containsKey(0))
-        .filter(_ -> isSmall(masks.get(0)) || cutsAgain());
+    if (firstVerdict().isEmpty() || run.firstRound() != 0 || !masks.containsKey(0)) {
+      return Optional.empty();
+    }
+    return isSmall(masks.get(0)) || cutsAgain() ? firstVerdict() : Optional.empty();
   }
 
   /** Its first model never answers them, which older test data do not show. */
@@ -886,7 +888,7 @@ public final class RunView implements AutoCloseable {
   /** The best evaluation of a model that was clearly larger than the last one. */
   Optional<MetricsSummary> bestLargerVerdict() {
     return Stream.concat(
-            firstVerdict().filter(_ -> comparableStart().isEmpty()).stream(),
+            comparableStart().isEmpty() ? firstVerdict().stream() : Stream.empty(),
             testedRounds().stream().flatMap(round -> round.verdict().stream()))
         .filter(verdict -> !isSmall(verdict.evaluated().getDensity()))
         .max(BY_SCORE);

@@ -26,7 +26,9 @@ public record StatusLine(String label, String text) {
     RunStatus status = RunStatus.of(run);
     Absence.sentences(status.missing()).forEach(text -> lines.add(new StatusLine("missing", text)));
     List<String> slow =
-        status.slow().entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
+        status.slow().entrySet().stream()
+            .map(entry -> entry.getKey() + " " + entry.getValue())
+            .toList();
     slow.stream().limit(MAX_SLOW).forEach(text -> lines.add(new StatusLine("slow", text)));
     if (slow.size() > MAX_SLOW) {
       lines.add(new StatusLine("slow", count(slow.size() - MAX_SLOW) + " more"));
@@ -39,9 +41,9 @@ public record StatusLine(String label, String text) {
       lines.add(new StatusLine("rejections", reasons));
     }
     run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
-    run.mask()
-        .filter(_ -> run.run().algorithm().trainsNetwork())
-        .ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
+    if (run.mask().isPresent() && run.run().algorithm().trainsNetwork()) {
+      lines.add(new StatusLine("mask", text(run.mask().get())));
+    }
     ValidationCurve curve = run.validation();
     curve.abstention().ifPresent(why -> lines.add(new StatusLine("validated", why)));
     curve

@@ -41,7 +41,8 @@ public final class TrainedModels {
     }
     List<TrainingPlan> all = TrainingPlans.all(log);
     String first = run.lineage(all).getLast();
-    return all.stream().anyMatch(one -> one.precedes(first) && log.state(one).closedRounds() > 0);
+    return all.stream()
+        .anyMatch(plan -> plan.precedes(first) && log.state(plan).closedRounds() > 0);
   }
 
   /** The model that {@code coppice result} takes, of a run with a closed round. */

@@ -1,6 +1,5 @@
 package io.coppice.run.algorithm;
 
-import io.coppice.run.TestRecords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -12,6 +11,7 @@ import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
 import io.coppice.run.RunModel;
+import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.MaskPublished;
@@ -20,7 +20,6 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -76,8 +75,7 @@ class SumAlgorithmTest {
 
   private final TwoRounds algorithm = new TwoRounds();
   private final TrainingRun definition = Definitions.run("sums").setRounds(2).build();
-  private final TrainingPlan run =
-      TestRecords.withLayout(definition, algorithm.layout(definition));
+  private final TrainingPlan run = TestRecords.withLayout(definition, algorithm.layout(definition));
 
   private RunModel after(long[]... totals) {
     Mask mask = Mask.full(run.layout());

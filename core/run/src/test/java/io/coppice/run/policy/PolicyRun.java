@@ -1,9 +1,9 @@
 package io.coppice.run.policy;
 
-import io.coppice.run.TestRecords;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.pruning.CostModel;
+import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
@@ -14,7 +14,6 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;
 import io.coppice.testing.Definitions;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Definitions and rounds for policies. Their layouts are so small that masks can be worked out by

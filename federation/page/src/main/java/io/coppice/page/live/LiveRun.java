@@ -199,7 +199,7 @@ final class LiveRun {
   }
 
   private void set(Round round, List<Contributor> contributors, char fate) {
-    contributors.forEach(one -> round.attendance.set(numbers.get(one.getAgentId()), fate));
+    contributors.forEach(agent -> round.attendance.set(numbers.get(agent.getAgentId()), fate));
   }
 
   private void takeMetric(Object observed, long at) {

@@ -80,7 +80,9 @@ public final class PlainDisplay implements RunDisplay {
     }
     boolean isTested = round.flatMap(RoundProgress::verdict).isPresent();
     if (!view.run().validatesEachRound()) {
-      round.filter(_ -> isTested).ifPresent(tested -> print(view, tested));
+      if (isTested) {
+        print(view, round.get());
+      }
       return isTested || hasLaterTest(view, number);
     }
     // The next round validates the model. Whether the operator has test data only shows with time.

@@ -61,8 +61,8 @@ class AuditController {
     synchronized (this) { // each request holds a model
       Optional<TrainedModel> model =
           found
-              .filter(one -> one.hasLayers() && !view.isArchived() && view.lastClosedRound() >= 0)
-              .map(one -> TrainedModels.of(source, one, TrainedModels.best(source, view)));
+              .filter(plan -> plan.hasLayers() && !view.isArchived() && view.lastClosedRound() >= 0)
+              .map(plan -> TrainedModels.of(source, plan, TrainedModels.best(source, view)));
       return HttpResponse.ok(PruningSavings.of(view, model).json().toString());
     }
   }

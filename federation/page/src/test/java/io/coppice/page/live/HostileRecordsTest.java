@@ -1,6 +1,5 @@
 package io.coppice.page.live;
 
-import io.coppice.run.settings.TrainingPlans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,6 +9,7 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
@@ -106,7 +106,8 @@ class HostileRecordsTest {
     for (int i = 0; i < MUTANTS; i++) {
       Mutant mutant = mutator.mutate(genuine.get(i % 2), Kind.FIELD);
       RunRecords.definition(entry(mutant.raw()), serdes, 1, _ -> {})
-          .flatMap(TrainingPlans::of).ifPresent(defined -> show(defined, List.of(), mutant.change()));
+          .flatMap(TrainingPlans::of)
+          .ifPresent(defined -> show(defined, List.of(), mutant.change()));
     }
 
     assertThat(failures).isEmpty();

@@ -191,7 +191,7 @@ public final class LocalBaseline {
   private ModelCard knowing(
       ModelCard card, TrainingPlan run, Optional<long[]> sum, Dataset photos) {
     try {
-      return sum.map(own -> card.knowing(run, own, photos, false)).orElse(card);
+      return sum.map(totals -> card.knowing(run, totals, photos, false)).orElse(card);
     } catch (IllegalArgumentException e) {
       say.accept(
           Diagnostic.warning(

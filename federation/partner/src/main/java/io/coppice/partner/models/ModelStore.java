@@ -245,9 +245,9 @@ public record ModelStore(PartnerHome home) {
   public Stream<String> before(String name) {
     return Stream.iterate(
             name,
-            one -> one != null && Files.exists(common(one)),
-            one ->
-                origin(one).stream().skip(1).findFirst().map(ModelStore::commonName).orElse(null))
+            model -> model != null && Files.exists(common(model)),
+            model ->
+                origin(model).stream().skip(1).findFirst().map(ModelStore::commonName).orElse(null))
         .takeWhile(new HashSet<String>()::add) // a deleted model's name may return
         .skip(1);
   }

@@ -288,7 +288,7 @@ final class PersonalModels {
       Personalisation found = Personalisation.blend(card.budget(), common, train, test, pause);
       found.tell(card, say);
       card.writeBeside(store.common(base));
-      return Optional.of(found.model()).filter(_ -> found.keepsAdapted());
+      return found.keepsAdapted() ? Optional.of(found.model()) : Optional.empty();
     }
 
     private void install(ModelCard personal, ModelCard common) throws IOException {

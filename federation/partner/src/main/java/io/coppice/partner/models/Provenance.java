@@ -93,11 +93,11 @@ public record Provenance(PartnerHome home, EventLog log) {
   /** A run and the ancestors that it claims, oldest first, as far as the log has them. */
   private List<TrainingPlan> chain(TrainingPlan run) {
     Map<String, TrainingPlan> unseen = new HashMap<>();
-    TrainingPlans.all(log).forEach(one -> unseen.put(one.id(), one));
+    TrainingPlans.all(log).forEach(plan -> unseen.put(plan.id(), plan));
     return Stream.iterate(
             run,
             Objects::nonNull,
-            one -> one.continuesFrom().map(from -> unseen.remove(from.getRun())).orElse(null))
+            plan -> plan.continuesFrom().map(from -> unseen.remove(from.getRun())).orElse(null))
         .toList()
         .reversed();
   }

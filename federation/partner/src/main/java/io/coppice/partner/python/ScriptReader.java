@@ -58,7 +58,7 @@ public final class ScriptReader {
               + " make a bundle first: coppice audit export --dir %1$s --out evidence",
           directory);
     }
-    log = member.map(own -> EventLog.of(own.cluster()));
+    log = member.map(joined -> EventLog.of(joined.cluster()));
   }
 
   /** Does the task, and sends its result. */
@@ -157,8 +157,8 @@ public final class ScriptReader {
       throws InterruptedException {
     Optional<PartnerHome> home =
         member
-            .map(own -> new PartnerHome(own.partner(), directory))
-            .filter(own -> Files.exists(own.keyFile()));
+            .map(joined -> new PartnerHome(joined.partner(), directory))
+            .filter(folder -> Files.exists(folder.keyFile()));
     if (home.isPresent()) {
       return VerifiedWeights.of(
           new Provenance(home.get(), log.orElseThrow()),

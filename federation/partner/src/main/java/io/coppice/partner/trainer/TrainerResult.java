@@ -139,7 +139,9 @@ public final class TrainerResult {
     if (weights.isEmpty() && failure.isEmpty()) {
       return false;
     }
-    failure.filter(_ -> weights.isPresent()).ifPresent(this::sayOnce); // otherwise it is thrown
+    if (weights.isPresent()) {
+      failure.ifPresent(this::sayOnce); // otherwise it is thrown
+    }
     List<RunState> open = log.states(runs.stream().filter(this::isActive).toList());
     List<RunState> needing = open.stream().filter(this::needsPartner).toList();
     String sentence =

@@ -16,7 +16,7 @@ import java.security.PrivateKey;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Base64;
 import java.util.HexFormat;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ScriptPartnerTest {
@@ -37,12 +37,9 @@ class ScriptPartnerTest {
     TrainingRun run =
         Definitions.run("own").setModel(ImportedNetwork.toLog(layout, new float[1])).build();
     run.getEvaluation().setMode(EvaluationMode.FEDERATED);
-run.getCost().setComputationSecondsPerWeight(List.of());
+    run.getCost().setComputationSecondsPerWeight(List.of());
 
-    assertThatThrownBy(
-            () ->
-                ScriptEvaluator.check(
-                    TrainingPlan.of(run, 0)))
+    assertThatThrownBy(() -> ScriptEvaluator.check(TrainingPlan.of(run, 0)))
         .hasMessageContaining("evaluation.mode=central");
   }
 }

@@ -9,6 +9,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.MaskPublished;
@@ -26,7 +27,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -226,8 +226,8 @@ class TrainerWorkTest {
 
   private float[] work(TrainingRun definition, Trainer own, int round) {
     definition.setModel(ImportedNetwork.toLog(LAYOUT, new float[3]));
-definition.getCost().setComputationSecondsPerWeight(List.of(1.0));
-TrainingPlan run = TrainingPlan.of(definition, 0);
+    definition.getCost().setComputationSecondsPerWeight(List.of(1.0));
+    TrainingPlan run = TrainingPlan.of(definition, 0);
     TrainerSamples samples =
         new TrainerSamples(
             run, own, home(), new ConsentPolicy(home()), note -> said.add(note.toString()));

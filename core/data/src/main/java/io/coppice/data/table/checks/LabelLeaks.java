@@ -103,7 +103,7 @@ public final class LabelLeaks {
     Map<String, String> found = new LinkedHashMap<>();
     for (String name : columns) {
       table
-          .flatMap(own -> own.table().find(name))
+          .flatMap(rows -> rows.table().find(name))
           .filter(column -> column.role() == ColumnRole.VALUES)
           .filter(column -> column != clock) // always known in time
           .ifPresent(column -> check.leak(column).ifPresent(how -> found.put(name, how)));
@@ -244,7 +244,9 @@ public final class LabelLeaks {
     }
     boolean leaks =
         (right - byChance) / (all.length - byChance) >= least && information(cells) >= enough;
-    return Optional.of(format(" (in %,d of %,d rows)", right, all.length)).filter(_ -> leaks);
+    return leaks
+        ? Optional.of(format(" (in %,d of %,d rows)", right, all.length))
+        : Optional.empty();
   }
 
   /** Few cells cannot explain all of the ranks, so the score is a share of what they could. */
@@ -266,7 +268,7 @@ public final class LabelLeaks {
     boolean leaks =
         explained >= least * Math.max(0.25, possible)
             && -all.length / 2.0 * Math.log(error / total) >= enough;
-    return Optional.of("").filter(_ -> leaks);
+    return leaks ? Optional.of("") : Optional.empty();
   }
 
   /** The log-likelihood ratio of classes by cell against classes that ignore the cells. */

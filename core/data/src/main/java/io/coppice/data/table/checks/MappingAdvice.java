@@ -48,11 +48,9 @@ public final class MappingAdvice {
     List<Feature> sought = lacking.stream().filter(c -> !table.isHidden(c.name())).toList();
     List<Column> spare = new ArrayList<>(table.columns());
     wanted.forEach(feature -> table.find(feature.name()).ifPresent(spare::remove));
-    samples
-        .classes()
-        .column()
-        .filter(_ -> !table.mapping().isForNewRows())
-        .ifPresent(spare::remove);
+    if (!table.mapping().isForNewRows()) {
+      samples.classes().column().ifPresent(spare::remove);
+    }
     spare.removeIf(column -> column.role() != ColumnRole.VALUES || !table.isInFile(column));
     Map<Feature, Column> guessed = new LinkedHashMap<>();
     pair(sought, spare, (feature, column) -> hasTitle(column, feature.name()), guessed);
@@ -172,9 +170,10 @@ public final class MappingAdvice {
   }
 
   private static Optional<Column> label(TableSamples samples, DataSpec run) {
-    return LabelColumn.byTitle(samples.table(), run.label())
-        .or(() -> samples.classes().column())
-        .filter(_ -> run.target().isEmpty() && samples.table().options().ranges().isEmpty());
+    if (run.target().isPresent() || !samples.table().options().ranges().isEmpty()) {
+      return Optional.empty();
+    }
+    return LabelColumn.byTitle(samples.table(), run.label()).or(() -> samples.classes().column());
   }
 
   /** A sentence to append for the frequent classes that a run lacks; it may be empty. */

@@ -56,7 +56,7 @@ public final class SamplingRate {
   }
 
   private static double[] others(double[] intervals, double expected) {
-    return Arrays.stream(intervals).filter(one -> differs(one, expected)).toArray();
+    return Arrays.stream(intervals).filter(interval -> differs(interval, expected)).toArray();
   }
 
   /** In ascending order. */

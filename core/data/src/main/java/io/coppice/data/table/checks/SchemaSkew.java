@@ -74,7 +74,7 @@ public final class SchemaSkew {
       Optional<Column> column =
           TableSamples.of(data)
               .flatMap(rows -> rows.table().find(feature.name()))
-              .filter(own -> own.role() == ColumnRole.VALUES);
+              .filter(found -> found.role() == ColumnRole.VALUES);
       if (column.isPresent() && feature instanceof Feature.Category category) {
         String name = category.name();
         Predicate<String> isUnknown = category.unknownWords();

@@ -265,7 +265,7 @@ public record TableInputs(
     IntStream.range(0, found.length)
         .mapToObj(i -> Map.entry(found[i], persons[i]))
         .distinct()
-        .forEach(one -> counts[one.getKey()]++);
+        .forEach(pair -> counts[pair.getKey()]++);
     return counts;
   }
 

@@ -86,7 +86,7 @@ public final class RowReader {
 
   /** Tells that the records are lines of text with this separator. */
   void separatedBy(char separator) {
-    notation = options.notation().or(() -> notation.filter(_ -> separator == ','));
+    notation = options.notation().or(() -> separator == ',' ? notation : Optional.empty());
   }
 
   /** The model's column that a field fills, if any. */

@@ -128,8 +128,8 @@ public final class AvroRows {
     if (type.isUnion()) {
       // A missing record still has its columns.
       type.getTypes().stream()
-          .filter(own -> value == null ? !own.isNullable() : own == branch(type, value))
-          .forEach(own -> add(cells, name, own, value, missing));
+          .filter(option -> value == null ? !option.isNullable() : option == branch(type, value))
+          .forEach(option -> add(cells, name, option, value, missing));
     } else if (type.getFullName().equals(ConnectEnvelope.VARIABLE_DECIMAL)) {
       cells.put(name, value == null ? null : cell(decimal((GenericRecord) value)));
     } else if (type.getType() == Schema.Type.RECORD) {

@@ -107,7 +107,7 @@ public final class TableReader {
     byFile.removeIf(Set::isEmpty);
     List<String> all = byFile.stream().flatMap(Set::stream).distinct().toList();
     all.stream()
-        .filter(name -> !byFile.stream().allMatch(own -> own.contains(name)))
+        .filter(name -> !byFile.stream().allMatch(titles -> titles.contains(name)))
         .forEach(
             name ->
                 notes.warnItem(

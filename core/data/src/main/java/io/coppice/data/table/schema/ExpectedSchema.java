@@ -60,7 +60,7 @@ public final class ExpectedSchema {
     this.data = data;
     this.firstRows = TableSamples.of(data).map(rows -> rows.firstRows(data)).orElse(new int[0]);
     this.table = TableSamples.of(data).map(TableSamples::table);
-    this.label = table.flatMap(own -> LabelColumn.byTitle(own, Optional.empty()));
+    this.label = table.flatMap(rows -> LabelColumn.byTitle(rows, Optional.empty()));
     long[] sources = data.sources();
     this.classes = table.isPresent() ? List.of() : frequent(data::className, sources);
     for (Column column : table.map(Table::columns).orElse(List.of())) {
@@ -207,14 +207,14 @@ public final class ExpectedSchema {
   }
 
   private Optional<Column> find(String name) {
-    return table.flatMap(own -> own.find(name));
+    return table.flatMap(rows -> rows.find(name));
   }
 
   /** The column's own guess would not do, because a change of the options voids it. */
   private void noteIfNew(Column column, List<SchemaDifference> found) {
     Optional<AgreedSchema> agreed = table.orElseThrow().options().agreed();
     if (kinds.get(column) != ExpectedKind.MISSING
-        && agreed.filter(own -> own.added().contains(column.title())).isPresent()) {
+        && agreed.filter(schema -> schema.added().contains(column.title())).isPresent()) {
       found.add(new SchemaDifference.NewColumn(column.name()));
     }
   }

@@ -136,12 +136,10 @@ public final class SchemaInference {
                   ? "  # check: is this the column to predict?\n"
                   : "\n");
     }
-    proposed
-        .interval()
-        .filter(_ -> options.schema().interval().isEmpty())
-        .ifPresent(
-            time ->
-                lines.append("interval: " + Notation.plain(time, 3) + "  # between two rows\n"));
+    if (proposed.interval().isPresent() && options.schema().interval().isEmpty()) {
+      String time = Notation.plain(proposed.interval().get(), 3);
+      lines.append("interval: " + time + "  # between two rows\n");
+    }
     return lines
         + formatLine("encoding", options.encoding(), FileFormat::encoding)
         + formatLine("separator", options.separator(), format -> quoted(format.separator()))
@@ -211,16 +209,17 @@ public final class SchemaInference {
       return Optional.of("it looks like free text");
     }
     if (kind.role != ColumnRole.VALUES) {
-      return Optional.of("it " + column.role().reason + ", so it is no feature")
-          .filter(_ -> column.role() == ColumnRole.THINGS);
+      return column.role() == ColumnRole.THINGS
+          ? Optional.of("it " + column.role().reason + ", so it is no feature")
+          : Optional.empty();
     }
     if (items.isEmpty()) {
       return Optional.of("these rows show too little; give its kind, and its range or values");
     }
     if (kind == Kind.CATEGORY) {
       int listed = column.original().count(new Vocabulary(frequent(column))::contains);
-      return Optional.of("rare values are left out")
-          .filter(_ -> listed < (isLabel(column) ? 1 : NEARLY_ALL) * column.filled());
+      boolean hasRare = listed < (isLabel(column) ? 1 : NEARLY_ALL) * column.filled();
+      return hasRare ? Optional.of("rare values are left out") : Optional.empty();
     }
     if (!isLabel(column) && data.personColumn().isEmpty() && comesInBlocks(column)) {
       return Optional.of("if these numbers identify people, write {kind: person}");
@@ -228,8 +227,10 @@ public final class SchemaInference {
     if (!column.missingValueCodes().isEmpty()) {
       return Optional.of("an extreme value may mean 'missing'; if so, add it as gaps: [CODE]");
     }
-    return Optional.of("if these few whole numbers are codes, write kind: category")
-        .filter(_ -> column.areWhole() && column.different() > 2 && column.different() <= FEW);
+    if (column.areWhole() && column.different() > 2 && column.different() <= FEW) {
+      return Optional.of("if these few whole numbers are codes, write kind: category");
+    }
+    return Optional.empty();
   }
 
   /** Exports usually keep the rows of a person together. */

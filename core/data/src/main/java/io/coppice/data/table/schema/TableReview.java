@@ -109,16 +109,15 @@ public final class TableReview {
     samples.classes().noteGuess(samples.table().options(), labels, notes);
 
     review(
-        column ->
-            stated(column)
-                .filter(
-                    _ ->
-                        !column.isNumber()
-                            || column.different() < 2
-                            || unusable(column).isPresent())
-                .ifPresentOrElse(
-                    own -> features.add(own.feature(column.title(), samples.table().options())),
-                    () -> use(column)));
+        column -> {
+          Optional<ColumnSchema> schema = stated(column);
+          if (schema.isPresent()
+              && (!column.isNumber() || column.different() < 2 || unusable(column).isPresent())) {
+            features.add(schema.get().feature(column.title(), samples.table().options()));
+          } else {
+            use(column);
+          }
+        });
     int[] ids = labels.ids();
     long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
     notes.warnIf(
@@ -134,7 +133,11 @@ public final class TableReview {
     Optional<String> label = samples.classes().column().map(Column::name);
     return DataSpec.ofColumns(label, features, ignored)
         .withLabelGaps(
-            samples.classes().column().map(own -> own.missingValues().listed()).orElse(List.of()));
+            samples
+                .classes()
+                .column()
+                .map(column -> column.missingValues().listed())
+                .orElse(List.of()));
   }
 
   /**
@@ -164,7 +167,9 @@ public final class TableReview {
   }
 
   private static Optional<ColumnSchema> stated(Column column) {
-    return column.declared().filter(own -> own.isComplete() && column.role() == ColumnRole.VALUES);
+    return column
+        .declared()
+        .filter(schema -> schema.isComplete() && column.role() == ColumnRole.VALUES);
   }
 
   /** Why a column does not help to tell classes apart; empty if it may. */
@@ -260,7 +265,7 @@ public final class TableReview {
         || (column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY)
         || column
             .declared()
-            .filter(own -> own.kind().role != ColumnRole.VALUES)
+            .filter(schema -> schema.kind().role != ColumnRole.VALUES)
             .isPresent()) { // nothing is lost
       notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
     } else if (ColumnRole.namesSites(column)) {

@@ -1,6 +1,5 @@
 package io.coppice.data.table.checks;
 
-import io.coppice.data.statistics.ExactHistograms;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
@@ -8,6 +7,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.data.statistics.ExactHistograms;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.prediction.NewRows;
 import io.coppice.data.table.schema.SchemaFile;
@@ -49,8 +49,7 @@ class SamplingRateTest {
   @Test
   void aRunRemembersTheIntervalFromRowsStatisticsAndSchema() throws IOException {
     Dataset data = recorded(row -> 10L * row + (row > 55 ? 60_000 : 0)); // with a pause
-    DataSpec counted =
-        ExactHistograms.of(SchemaInference.schemaOf(data, data.spec()), data);
+    DataSpec counted = ExactHistograms.of(SchemaInference.schemaOf(data, data.spec()), data);
     Path schema =
         Files.writeString(
             directory.resolve("schema.yaml"), new SchemaInference(data).missingLines());

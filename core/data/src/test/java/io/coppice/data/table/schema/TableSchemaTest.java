@@ -1,6 +1,5 @@
 package io.coppice.data.table.schema;
 
-import io.coppice.data.statistics.ExactHistograms;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -14,6 +13,7 @@ import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.data.statistics.ExactHistograms;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.data.table.checks.SchemaSkew;
 import io.coppice.data.table.prediction.RowEncoder;
@@ -96,8 +96,7 @@ class TableSchemaTest {
               int code = i < 900 ? i % 150 : i % 7;
               return random.nextFloat() + "," + form.formatted(code, 'E' + code % 5);
             });
-    DataSpec counted =
-        ExactHistograms.of(SchemaInference.schemaOf(data, data.spec()), data);
+    DataSpec counted = ExactHistograms.of(SchemaInference.schemaOf(data, data.spec()), data);
     for (DataSpec spec : List.of(data.spec(), counted)) {
       assertThat(
               spec.columns().getLast() instanceof Feature.Category codes
@@ -129,8 +128,7 @@ class TableSchemaTest {
     Dataset partner = table("crp", 400, row);
     DataSpec spec =
         DataSpec.read(
-            ExactHistograms.of(SchemaInference.schemaOf(own, own.spec()), partner)
-                .toJson());
+            ExactHistograms.of(SchemaInference.schemaOf(own, own.spec()), partner).toJson());
 
     assertThat(((Feature.Number) spec.columns().getFirst()).mean()).isCloseTo(20, within(1.0));
     assertThat(inputs(partner.preprocess(spec), 1))
@@ -139,17 +137,13 @@ class TableSchemaTest {
             new RowEncoder(spec).inputs(List.of(new RowReader(spec).read(Map.of("crp", 99)))));
   }
 
-
-
   private SchemaFile operators(String yaml) throws IOException {
     return SchemaFile.read(
         Files.writeString(directory.resolve("schema.yaml"), yaml), Optional.empty());
   }
 
   private static DataSpec counted(SchemaFile schema, Dataset partner) {
-    return DataSpec.read(
-        ExactHistograms.of(schema.spec(), partner)
-            .toJson());
+    return DataSpec.read(ExactHistograms.of(schema.spec(), partner).toJson());
   }
 
   @Test
@@ -211,8 +205,12 @@ schema:
                 .formatted(IntStream.range(0, 60).boxed().toList()));
     IntFunction<Object> row = i -> i * 7 % 1009 + "," + i % 60;
     if (needsOwner) {
-      Dataset undeclared = table(first + ",tariff", 600, row).preprocessPrivately(schema.spec(), new Shape(61, 1, 1));
-assertThat(RareValueSuppression.protect(undeclared).notes()).map(Diagnostic::code).contains("codes-as-pseudonyms");
+      Dataset undeclared =
+          table(first + ",tariff", 600, row)
+              .preprocessPrivately(schema.spec(), new Shape(61, 1, 1));
+      assertThat(RareValueSuppression.protect(undeclared).notes())
+          .map(Diagnostic::code)
+          .contains("codes-as-pseudonyms");
       options("schema: {tariff: category}");
     }
     Dataset partner = table(first + ",tariff", 600, row);
@@ -229,7 +227,7 @@ assertThat(RareValueSuppression.protect(undeclared).notes()).map(Diagnostic::cod
     options("missing: [crp, ward]\nschema: {crp: {kind: number, range: [0, 300]}}");
     Dataset sample = table("x,uric acid", 100, i -> i + ".5,");
     assertThat(sample.spec().columns()).extracting(Feature::name).containsExactly("x", "crp");
-    
+
     assertThat(new SchemaInference(sample).missingLines())
         .contains("ward: {kind: category}  # check");
   }
@@ -357,7 +355,8 @@ assertThat(RareValueSuppression.protect(undeclared).notes()).map(Diagnostic::cod
             DataSpec.ofTable(
                 Optional.of("label"),
                 List.of("no", "yes"),
-                List.of(Feature.Number.ofRange("age", low, high))), true);
+                List.of(Feature.Number.ofRange("age", low, high))),
+            true);
     Dataset rows = histograms.preprocess(table("age", 3000, _ -> random.nextFloat(20, 80)));
     double deviation = 20.0 * TableHistograms.PERSON;
     long[] total =
@@ -391,7 +390,9 @@ assertThat(RareValueSuppression.protect(undeclared).notes()).map(Diagnostic::cod
         new TableHistograms(
             operators(
                     "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: category, values: [%s]}}"
-                        .formatted(classes)).spec(), true);
+                        .formatted(classes))
+                .spec(),
+            true);
     Dataset rows =
         histograms.preprocess(
             table(
@@ -445,7 +446,9 @@ assertThat(RareValueSuppression.protect(undeclared).notes()).map(Diagnostic::cod
     TableHistograms histograms =
         new TableHistograms(
             operators(
-                    "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: number, range: [0, 9], unit: EUR}}").spec(), true);
+                    "label: y\nschema: {x: {kind: number, range: [0, 9]}, y: {kind: number, range: [0, 9], unit: EUR}}")
+                .spec(),
+            true);
     assertThat(histograms.preprocess(table("x,y", 100, i -> i + ".5," + (100 + i))).notes())
         .flatMap(Diagnostic::items)
         .contains("x (91 of 100 outside 0 to 9)", "y (100 of 100 outside 0 to 9 EUR)");

@@ -1,6 +1,5 @@
 package io.coppice.run.algorithm.dpsgd;
 
-import io.coppice.schemas.RoundValidated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -25,6 +24,7 @@ import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -307,7 +307,7 @@ class MeasuringTest {
     double mean = scores.stream().mapToDouble(RoundValidated::getError).average().orElseThrow();
     assertThat(mean).isCloseTo(0.8, within(0.2));
     assertThat(scores)
-        .filteredOn(one -> Math.abs(one.getError() - mean) > one.getStandardError())
+        .filteredOn(noisy -> Math.abs(noisy.getError() - mean) > noisy.getStandardError())
         .hasSizeBetween(5, 64);
   }
 
@@ -317,7 +317,9 @@ class MeasuringTest {
 
     assertThat(Stream.generate(() -> score(new float[Measurement.VALUES])).limit(200))
         .noneMatch(
-            one -> new ValidationScore(0, one.getError(), one.getStandardError(), 1).isConclusive());
+            noisy ->
+                new ValidationScore(0, noisy.getError(), noisy.getStandardError(), 1)
+                    .isConclusive());
   }
 
   private TrainingPlan next(Overrides given) {

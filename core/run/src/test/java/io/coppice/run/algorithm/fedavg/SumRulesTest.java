@@ -28,7 +28,9 @@ class SumRulesTest {
   static Stream<JsonNode> cases() throws IOException {
     JsonNode file = new ObjectMapper().readTree(FILE.toFile());
     ObjectNode usual = (ObjectNode) file.get("usual");
-    return file.get("cases").valueStream().map(own -> usual.deepCopy().setAll((ObjectNode) own));
+    return file.get("cases")
+        .valueStream()
+        .map(example -> usual.deepCopy().setAll((ObjectNode) example));
   }
 
   @ParameterizedTest
