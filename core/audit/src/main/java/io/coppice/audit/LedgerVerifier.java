@@ -12,7 +12,7 @@ import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
@@ -226,9 +226,10 @@ final class LedgerVerifier implements AutoCloseable {
       throw definitionViolation(record, event);
     }
     Failures.throwIf(
-        DefinitionValidator.fault(run.definition()),
+        TrainingPlans.fault(run),
         fault ->
-            Violation.at(record, "event", "The definition should have been rejected: " + fault));
+            Violation.at(
+                record, "event", "Agents and keepers must refuse this definition: " + fault));
   }
 
   /**

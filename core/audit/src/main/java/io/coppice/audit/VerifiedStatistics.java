@@ -1,7 +1,6 @@
 package io.coppice.audit;
 
 import io.coppice.common.user.UserError;
-import io.coppice.data.DataSpec;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.log.EventLog;
@@ -15,7 +14,6 @@ import io.coppice.schemas.Digests;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
-import java.util.function.Function;
 
 /** Reads the result of federated statistics from the signed updates, not from a checkpoint. */
 public final class VerifiedStatistics {
@@ -34,20 +32,9 @@ public final class VerifiedStatistics {
    */
   public static TableHistograms.Result histograms(EventLog log, TrainingPlan run)
       throws InterruptedException {
-    return read(log, run, last -> Histograms.read(run, SumAlgorithm.totals(run, last)));
-  }
-
-  /** The preprocessing that a run of any algorithm has found. Fails like {@link #histograms}. */
-  public static Optional<DataSpec> preprocessing(EventLog log, TrainingPlan run)
-      throws InterruptedException {
-    return read(log, run, last -> run.algorithm().preprocessing(run, last));
-  }
-
-  private static <T> T read(EventLog log, TrainingPlan run, Function<RunModel, T> result)
-      throws InterruptedException {
     log.checkNotArchived(run);
     try {
-      return result.apply(last(log, run));
+      return Histograms.read(run, SumAlgorithm.totals(run, last(log, run)));
     } catch (Violation | UnreadableLogException | RefusedException | IllegalArgumentException e) {
       throw UserError.failed(
           e,

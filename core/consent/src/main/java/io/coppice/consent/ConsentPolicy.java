@@ -6,6 +6,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.data.table.schema.SchemaDifference;
@@ -411,9 +412,8 @@ public final class ConsentPolicy {
   private static boolean follows(EventLog log, TrainingPlan run, TrainingPlan statistics)
       throws InterruptedException {
     try {
-      return VerifiedStatistics.preprocessing(log, statistics).stream()
-          .flatMap(
-              derived -> Stream.of(derived, derived.withoutRamps(), derived.withLinearInputs()))
+      DataSpec derived = VerifiedStatistics.histograms(log, statistics).proposal().spec();
+      return Stream.of(derived, derived.withoutRamps(), derived.withLinearInputs())
           .map(PreprocessingConsent::essence)
           .anyMatch(PreprocessingConsent.essence(run.dataSpec())::equals);
     } catch (UserError | DataFormatException e) {

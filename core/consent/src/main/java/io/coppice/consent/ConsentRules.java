@@ -528,14 +528,13 @@ public final class ConsentRules {
       if (state.runs().awaitsFirstAnswer(run, terms)) {
         return answeredRun();
       }
-    } else if (!earlier.isEmpty()
-        && terms.countingRuns().isPresent()
-        && (!terms.countingRuns().get().contains(run.id()) || earlier.contains(run.id()))) {
+    } else if (!earlier.isEmpty() && !isNamedRepeat(earlier)) {
       return refuse(
           AbsenceReason.CONSENT,
-          "Run %s repeats the histograms of run %s, which weakens their noise; to allow that once, add it to --run.",
+          "Run %s repeats the histograms of run %s, which weakens their noise; to allow that once, add %s to --run.",
           run.id(),
-          earlier.getLast());
+          earlier.getLast(),
+          firstAttempt(run.id()));
     }
     if (!mayBeFree()) {
       return reserve(data);
@@ -544,13 +543,29 @@ public final class ConsentRules {
     return Optional.empty();
   }
 
+  /**
+   * Whether the owner's options allow this run to count a cohort again. Each name allows that once.
+   */
+  private boolean isNamedRepeat(List<String> earlier) {
+    String name = firstAttempt(run.id());
+    return terms.countingRuns().isEmpty()
+        || (terms.countingRuns().get().contains(name)
+            && earlier.stream().map(ConsentRules::firstAttempt).noneMatch(name::equals));
+  }
+
+  private static String firstAttempt(String id) {
+    return id.replaceFirst("-\\d+$", "");
+  }
+
   private boolean mayBeFree() {
     return !terms.requiresNoise()
         && run.definition().getPrivacy().getEpsilon() <= NoiseTerms.DEFAULT_LIMIT;
   }
 
   private Optional<ConsentDecision> spendFree(Map<String, KeeperKeys> keepers) {
-    if (!state.budget().isFree(run) || state.budget().wouldRepeat(run, keepers, 0)) {
+    boolean limitsRepeats = isAsked() || terms.countingRuns().isPresent();
+    if ((limitsRepeats && !state.budget().isFree(run))
+        || state.budget().wouldRepeat(run, keepers, 0)) {
       return refuse(
           AbsenceReason.BUDGET,
           "You stay out of run %s: it has ended, or has had your histograms for other keepers.",

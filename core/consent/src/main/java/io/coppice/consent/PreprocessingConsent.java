@@ -119,6 +119,14 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return answer(run).filter(answer -> !answer.allows(run)).isPresent();
   }
 
+  /**
+   * Like {@link #needsYes}, but also if only noise covers the preprocessing. A yes to histograms
+   * also covers their training.
+   */
+  public boolean needsYesWithoutNoise(TrainingPlan run) {
+    return needsYes(run) || answer(run).equals(Optional.of(Answer.ONLY_WITH_NOISE));
+  }
+
   boolean isKnown(TrainingPlan run) {
     return answer(run).isPresent();
   }

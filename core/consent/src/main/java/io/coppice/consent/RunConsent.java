@@ -142,12 +142,15 @@ public record RunConsent(Map<String, Entry> entries) {
             .toList();
     Map<String, String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
-    // A yes to statistics is a yes to one training after them.
+    // A yes to statistics is a yes to one training after them, unless a no to their cost followed.
     boolean isAnnounced =
         Kind.of(run) == Kind.FRESH
             && !allowed.isEmpty()
             && allowed.getLast().kind == Kind.STATISTICS
-            && allowed.getLast().answer == Answer.YES;
+            && allowed.getLast().answer == Answer.YES
+            && entries.values().stream()
+                .noneMatch(
+                    entry -> entry.answer == Answer.NO && entry.run.equals(allowed.getLast().run));
     if (isAnnounced) {
       concerns.remove(Concern.FRESH_START);
       concerns.removeAll(allowed.getLast().concerns);

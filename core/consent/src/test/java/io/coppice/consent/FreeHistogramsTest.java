@@ -128,6 +128,18 @@ class FreeHistogramsTest {
   }
 
   @Test
+  void aNoToTheirCostTakesBackTheException() {
+    clinic.home.rememberLimit("1 always");
+    TrainingPlan run = clinic.histograms("a-statistics");
+    for (boolean answer : List.of(true, false)) {
+      assertThat(clinic.decide(run)).isInstanceOf(Ask.class);
+      clinic.consent().rememberRun(run, answer);
+    }
+
+    assertThat(clinic.decide(clinic.run("a"))).isInstanceOf(Ask.class);
+  }
+
+  @Test
   void lessNoiseIsNeverFree() {
     TrainingRun run = clinic.histograms("first").definition();
     run.getPrivacy().setEpsilon(10.0);

@@ -385,11 +385,6 @@ public final class Dataset {
     return samples.features();
   }
 
-  /** The owner's codes for a missing value in one of the {@link #features}. */
-  public List<String> gaps(String column) {
-    return samples.gaps(column);
-  }
-
   /**
    * Writes an image's {@link #sampleSize} values in the order channel, row, column.
    *

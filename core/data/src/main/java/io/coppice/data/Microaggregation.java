@@ -62,18 +62,6 @@ public final class Microaggregation {
   }
 
   /**
-   * Rounds values for public figures. The outer levels are means, too, instead of the values of the
-   * fifth person. Wild values move no level.
-   *
-   * @param values without NaN
-   * @param persons of each value
-   */
-  public static float[] published(float[] values, long[] persons) {
-    Microaggregation levels = ofUsual(values, persons);
-    return floats(values.length, i -> levels.round(values[i]));
-  }
-
-  /**
    * Rounds the cells of a column so that five people share each result, also NaN for a missing
    * value. If fewer lack a value, they get the middle level. If fewer have one, all are missing.
    *

@@ -43,11 +43,6 @@ public interface Samples {
     return List.of();
   }
 
-  /** The owner's codes for a missing value in one of the {@link #features}. */
-  default List<String> gaps(String column) {
-    return List.of();
-  }
-
   /** See {@link Dataset#leftOutRows}. */
   default BitSet leftOutRows() {
     return new BitSet();

@@ -119,7 +119,7 @@ final class BudgetDefaults {
     } else if (policy.equals(RunDefinition.NO_PRUNING)) {
       least = start(draft, network);
     } else {
-      least = shrinks ? UnitPruning.least(network) : network.stack();
+      least = policy.equals(UnitPruning.NAME) ? UnitPruning.least(network) : network.stack();
     }
     long bytes = overhead(run, network) + (long) Float.BYTES * least.layout().size();
     Footprint needed = new Footprint(bytes, least.multiplications());

@@ -66,10 +66,7 @@ public final class RunPlanner {
         || draft.hasDifferentialPrivacy()) {
       PruningDefaults.tooShort(TrainingPlan.of(run, 0)).ifPresent(draft::tell);
     }
-    return plan(draft, run);
-  }
 
-  private static Plan plan(RunDraft draft, TrainingRun run) {
     return new Plan(
         run,
         draft.facts().histograms().isPresent()

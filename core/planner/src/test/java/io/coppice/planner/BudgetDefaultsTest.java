@@ -293,7 +293,7 @@ class BudgetDefaultsTest {
     TrainingPlan run = define(TABLE + " max-macs=500");
     assertThat(run.definition().getArchitecture().getWidth()).isEqualTo(20);
     assertThat(run.prunesNothing()).isTrue();
-    assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21"))
+    assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21 pruning.policy=prunefl"))
         .hasMessageContaining("leave model.width out");
   }
 

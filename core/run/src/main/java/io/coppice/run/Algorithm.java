@@ -4,7 +4,6 @@ import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.ParameterLayout;
-import io.coppice.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.protocol.RefusedException;
@@ -130,11 +129,6 @@ public interface Algorithm {
   /** Whether a run finds the preprocessing for the training run with an id. */
   default boolean precedes(TrainingPlan run, String training) {
     return false;
-  }
-
-  /** The preprocessing that follows from the last state of a run, if it finds one. */
-  default Optional<DataSpec> preprocessing(TrainingPlan run, RunModel last) {
-    return Optional.empty();
   }
 
   /** What a user of a model must know about it, in sentences. */

@@ -107,7 +107,15 @@ public final class RunArchiver {
         all.stream()
             .filter(other -> Files.exists(receipt(other)) && !inUse.contains(other.run().id()))
             .map(other -> other.run().id())
-            .collect(Collectors.toSet());
+            .collect(Collectors.toCollection(HashSet::new));
+    // A refused run gets no bundle, so a stray shard of it would block its partition forever.
+    log.states(log.runs()).stream()
+        .filter(
+            state ->
+                state.isOver()
+                    && state.closedRounds() == 0
+                    && TrainingPlans.fault(state.run()).isPresent())
+        .forEach(state -> archived.add(state.run().id()));
     delete(run, archived);
     long end = view.finished().get().getFinishedAt().toEpochMilli();
     List<String> earlier =

@@ -185,7 +185,7 @@ public final class RunStarter {
     }
     plan.explain(details);
     TrainingRun run = plan.named(id);
-    return publish(given, run, plan.weights(run), options.data(), List.of());
+    return publish(run, plan.weights(run), options.data(), List.of());
   }
 
   Optional<TrainingPlan> startNext(Overrides given, NextRun next)
@@ -211,7 +211,7 @@ public final class RunStarter {
     var weights = next.addWeights(run);
     tell(plan);
     plan.explain(details);
-    return publish(given, run, weights, data, next.runs());
+    return publish(run, weights, data, next.runs());
   }
 
   /**
@@ -304,7 +304,6 @@ public final class RunStarter {
   }
 
   private Optional<TrainingPlan> publish(
-      Overrides given,
       TrainingRun run,
       IntFunction<List<CheckpointShard>> weights,
       Optional<Path> data,
@@ -320,7 +319,7 @@ public final class RunStarter {
     Optional<TrainingPlan> existing =
         log.find(Optional.of(run.getRunId())).map(TrainingPlans::require);
     if (existing.isPresent()) {
-      accept(existing.get(), run, given);
+      accept(existing.get(), run);
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
       return existing;
     }
@@ -449,7 +448,7 @@ public final class RunStarter {
   }
 
   /** Checks that an existing run has the same definition. */
-  private void accept(TrainingPlan existing, TrainingRun run, Overrides given) {
+  private void accept(TrainingPlan existing, TrainingRun run) {
     if (!options.ifAbsent()) {
       throw UserError.badInput(
           "Run %s already exists: choose another id with --run, or add --if-absent to keep it.",

@@ -287,10 +287,7 @@ final class Questions {
 
   private void askRecipe(TrainingPlan run) {
     ConsentState state = consent.state();
-    // Noise alone has covered the differences of histograms, but a yes also covers the training.
-    boolean showsPreprocessing =
-        state.preprocessing().needsYes(run)
-            || (run.countsRawValues() && !state.preprocessing().differences(run).isEmpty());
+    boolean showsPreprocessing = state.preprocessing().needsYesWithoutNoise(run);
     askOnce(
         List.of(Subject.RUN, run.digest()),
         new Question.Recipe(

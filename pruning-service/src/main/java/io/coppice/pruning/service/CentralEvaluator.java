@@ -18,8 +18,11 @@ import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Topic;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
@@ -169,5 +172,15 @@ final class CentralEvaluator extends RunWorker {
       evaluate(-1, round.before(), round.mask());
     }
     evaluateIfDue(round.round());
+  }
+
+  /** Asks the coordinator to end the run, as part of the open transaction. */
+  private void finish(String reason) {
+    writer.sendByRun(
+        Topic.COMMANDS,
+        log.serdes().commands,
+        run.id(),
+        new RunCommand(run.id(), RunAction.FINISH, reason, NAME, Instant.now(), ""));
+    LOG.info("run {} should finish: {}", run.id(), reason);
   }
 }

@@ -6,12 +6,8 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunFollower;
-import io.coppice.schemas.RunAction;
-import io.coppice.schemas.RunCommand;
-import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -119,15 +115,4 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
 
   /** Whether a finished run needs nothing more. */
   abstract boolean isDone();
-
-  /** Asks the coordinator to end the run, as part of the open transaction. */
-  final void finish(String reason) {
-    writer.sendByRun(
-        Topic.COMMANDS,
-        log.serdes().commands,
-        run.id(),
-        new RunCommand(
-            run.id(), RunAction.FINISH, reason, CentralEvaluator.NAME, Instant.now(), ""));
-    LOG.info("run {} should finish: {}", run.id(), reason);
-  }
 }

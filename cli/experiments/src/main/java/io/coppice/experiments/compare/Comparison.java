@@ -199,8 +199,7 @@ public final class Comparison {
     EventLog log = federation.log();
     Plan plan = plan(policy, needsSource(policy) ? sourceDensity(log) : UNKNOWN);
     TrainingRun run = plan.named(runId(policy));
-    TrainingPlan defined =
-        federation.define(run, plan.weights(run), options.given, "The log holds", "--out");
+    TrainingPlan defined = federation.define(run, plan.weights(run), "The log holds", "--out");
     try (RunView view = new RunView(log, defined).readHistory()) {
       List<AgentData> shares = data.share(defined.definition());
       if (!view.isComplete()) {

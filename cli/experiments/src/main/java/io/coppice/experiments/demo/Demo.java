@@ -173,8 +173,7 @@ public record Demo(
       plan.explain(details);
     }
     TrainingRun run = plan.named(id);
-    TrainingPlan defined =
-        federation.define(run, plan.weights(run), given, directory + " holds", "--dir");
+    TrainingPlan defined = federation.define(run, plan.weights(run), directory + " holds", "--dir");
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
     SettingsText.summary(defined).forEach(out::println);
     if (isDetailed) {

@@ -24,7 +24,6 @@ import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.planner.LocalPartners;
-import io.coppice.planner.Overrides;
 import io.coppice.planner.SettingsText;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
@@ -128,17 +127,12 @@ public final class Federation implements AutoCloseable {
    * The run that the log holds under the id of a wanted one; defined if there is none.
    *
    * @param weights its initial ones, for a number of partitions
-   * @param given the settings that the user has chosen
    * @param place what the message about another run begins with
    * @param option that names the directory of the log
    * @throws UserError if the log's run has other settings
    */
   public TrainingPlan define(
-      TrainingRun run,
-      IntFunction<List<CheckpointShard>> weights,
-      Overrides given,
-      String place,
-      String option)
+      TrainingRun run, IntFunction<List<CheckpointShard>> weights, String place, String option)
       throws InterruptedException {
 
     if (run.getPrivacy() != null && sharedReader == null) {
@@ -180,7 +174,6 @@ public final class Federation implements AutoCloseable {
           define(
               TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build(),
               _ -> List.of(),
-              new Overrides(),
               directory + " holds",
               option);
       out.println("Collecting statistics from the agents ...");
@@ -191,9 +184,7 @@ public final class Federation implements AutoCloseable {
     }
     // A log without histograms has a run with other settings, which defining it will say.
     for (TrainingPlan run : TrainingPlans.all(log)) {
-      if (run.countsRawValues()
-          && run.dataSpec().equals(LogData.read(wanted.get()))
-          && data.plan().statistics().isPresent()) {
+      if (run.countsRawValues() && run.dataSpec().equals(LogData.read(wanted.get()))) {
         data.take(VerifiedStatistics.histograms(log, run));
       }
     }

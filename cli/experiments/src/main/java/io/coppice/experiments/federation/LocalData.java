@@ -86,9 +86,6 @@ public final class LocalData {
 
   private Facts facts;
 
-  /** The result of the statistics of all agents, once it is known. */
-  private Optional<TableHistograms.Result> histograms = Optional.empty();
-
   /**
    * Reads the data.
    *
@@ -134,7 +131,7 @@ public final class LocalData {
 
   /** Takes the result of the {@link Plan#statistics}. */
   public void take(TableHistograms.Result found) {
-    histograms = Optional.of(found);
+    facts = facts.with(found);
     notes.addAll(found.proposal().notes());
   }
 
@@ -319,7 +316,7 @@ public final class LocalData {
 
   /** What the planner needs to know about these data and agents. */
   public Facts facts() {
-    return histograms.map(facts::with).orElse(facts);
+    return facts;
   }
 
   /** The plan for the settings that the data were read for. */

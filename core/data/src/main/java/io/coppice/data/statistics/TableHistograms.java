@@ -225,12 +225,14 @@ public final class TableHistograms {
     double[] counts = Arrays.stream(signed).map(count -> Math.max(0, count)).toArray();
     double spread = deviation / PERSON;
     long people = Math.max(1, Math.round(counts[peopleAt]));
-    long rows = trainsWithNoise ? people : Math.round(people * rowsPerPerson(counts, spread));
+    Notes notes = new Notes();
+    long rows =
+        trainsWithNoise ? people : Math.round(people * rowsPerPerson(counts, spread, notes));
     int most = PiecewiseLinearEncoding.mostRamps(rows, asked.columns().size());
     if (trainsWithNoise) {
       most = Math.min(most, MAX_NOISY_RAMPS);
     }
-    Notes notes = new Notes();
+
     double many = Math.max(6 * spread, people / 20.0);
     Map<String, Double> outside = new LinkedHashMap<>();
     List<Feature> found = new ArrayList<>(asked.columns());
@@ -263,8 +265,11 @@ public final class TableHistograms {
     notes.warnIf(
         unknown > 4 * spread,
         "unknown-classes",
-        "About %,.0f people have no label, or a class that the schema lacks, so training skips them.",
-        unknown);
+        "About %,.0f people have no label, or a class that the schema lacks, so training skips them.%s",
+        unknown,
+        trainsWithNoise
+            ? ""
+            : " A partner stays out if such a class is frequent there, until it maps its names or the schema lists the class.");
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
         asked.target().isPresent()
@@ -274,16 +279,21 @@ public final class TableHistograms {
   }
 
   /** Leaves out the sizes that may be mere noise, because a false large one would dominate. */
-  private double rowsPerPerson(double[] counts, double spread) {
+  private double rowsPerPerson(double[] counts, double spread, Notes notes) {
     double people = 0;
     double rows = 0;
     for (int size = 0; size < SIZES; size++) {
       double count = counts[peopleAt - SIZES + size];
-      if (count > 4.5 * spread) {
+      double beside = size == 0 ? 0 : counts[peopleAt - SIZES + size - 1];
+      if (count > 4.5 * spread || Math.min(count, beside) > 3 * spread) {
         people += count;
         rows += Math.scalb(count, size);
       }
     }
+    notes.warnIf(
+        spread > 0 && 2 * people < counts[peopleAt],
+        "uncertain-rows",
+        "The noise hides how many rows each person has, so the run may be planned for too few. Check its rounds and training.batch.");
     return people == 0 ? 1 : rows / people;
   }
 

@@ -1,5 +1,5 @@
 /**
- * Federated statistics of tables: histograms and word counts as vectors that can be summed. The
- * columns, words, knots and class shares of a definition follow from the sums.
+ * The histograms of a table, as vectors that can be summed. Its preprocessing follows from their
+ * sum.
  */
 package io.coppice.data.statistics;

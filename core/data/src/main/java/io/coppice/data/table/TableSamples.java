@@ -315,11 +315,6 @@ public abstract class TableSamples implements Samples {
     return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.isLikelyName(column);
   }
 
-  @Override
-  public List<String> gaps(String column) {
-    return table.column(column).missingValues().listed();
-  }
-
   /** Whether nobody has chosen the label. */
   public boolean isLabelGuessed() {
     return table.options().label().isEmpty();

@@ -59,11 +59,6 @@ public final class ValidationCurve {
     }
   }
 
-  /** Whether the scores are only what the pruning service reports. */
-  public boolean isReported() {
-    return !isProven;
-  }
-
   private void add(RoundValidated event) {
     int round = event.getRound();
     if (round < -1 || round > run.lastRound()) {
@@ -132,13 +127,24 @@ public final class ValidationCurve {
   }
 
   /** A score for people, such as {@code validation error 0.123}. */
-  public String text(ValidationScore score) {
+  public String figure(ValidationScore score) {
     return "validation error "
         + Figures.decimals(score.error(), 3)
         + (run.hasDifferentialPrivacy()
             ? " ± " + Figures.decimals(2 * score.standardError(), 3)
-            : "")
-        + (isReported() && run.hasDifferentialPrivacy() ? " (as reported)" : "");
+            : "");
+  }
+
+  /** The {@link #figure}, with a remark if no replay has proven it. */
+  public String text(ValidationScore score) {
+    return figure(score) + (isProven ? "" : " (as reported)");
+  }
+
+  /** The best score under an earlier mask than that of a round's model. */
+  public Optional<ValidationScore> bestBeforePruning(int round) {
+    return scores.tailMap(0).values().stream()
+        .filter(score -> run.maskVersionIn(score.round() + 1) < run.maskVersionIn(round + 1))
+        .min(Comparator.comparingDouble(ValidationScore::error));
   }
 
   /** Why rounds lack a score, as a sentence; empty unless a partner has abstained. */

@@ -221,6 +221,13 @@ public record Assessment(Level level, String text) {
               + ", where guessing has 1."
               + ADVICE);
     }
+    Optional<ValidationScore> larger = curve.bestBeforePruning(best.round());
+    if (larger.isPresent() && best.isClearlyAbove(larger.get().error())) {
+      return new Assessment(
+          Level.OVERPRUNED,
+          "The model has not recovered from pruning: %s. Try a larger budget, or --pruning none."
+              .formatted(change("validation error", larger.get().error(), best.error())));
+    }
     ValidationScore last = curve.newest().orElseThrow();
     return last.isClearlyAbove(best.error())
         ? new Assessment(

@@ -73,6 +73,9 @@ public record RunStatus(
         if (!run.missingKeepers().isEmpty()) {
           yield "waits for its keepers";
         }
+        if (run.mask().isEmpty()) {
+          yield "waits for the pruning service's first mask; if that takes long, see that service's log";
+        }
         yield lacksPartners(run)
             ? "waits for agents of more partners"
             : "has its agents, and waits for its first round";

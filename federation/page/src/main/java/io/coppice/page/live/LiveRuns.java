@@ -49,10 +49,6 @@ final class LiveRuns {
     take(waiting);
   }
 
-  synchronized boolean has(String run) {
-    return runs.containsKey(run);
-  }
-
   /** Applies the next records of ledgers, masks, submissions and metrics. */
   synchronized void take(Collection<Entry> entries) {
     if (entries.isEmpty()) {

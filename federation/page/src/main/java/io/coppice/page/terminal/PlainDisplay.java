@@ -149,7 +149,7 @@ public final class PlainDisplay implements RunDisplay {
         100 * (round.round() + 1) / (view.run().lastRound() + 1),
         Stream.concat(
                 round.verdict().map(MetricsSummary::toString).stream(),
-                view.validation().after(round.round()).map(view.validation()::text).stream())
+                view.validation().after(round.round()).map(view.validation()::figure).stream())
             .collect(Collectors.joining(", ")),
         view.size(round.mask().density()),
         decimals(TimeLeft.recentSecondsPerRound(view), 2),

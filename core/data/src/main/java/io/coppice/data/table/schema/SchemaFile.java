@@ -18,7 +18,6 @@ import io.coppice.data.table.TableSamples;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,12 +34,7 @@ import java.util.stream.Stream;
  */
 public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
 
-  private record NoRows(List<String> features, Map<String, List<String>> gapsByName)
-      implements Samples {
-    @Override
-    public List<String> gaps(String column) {
-      return gapsByName.get(column);
-    }
+  private record NoRows(List<String> features) implements Samples {
 
     @Override
     public void copy(int sample, float[] target, int offset) {
@@ -108,10 +102,9 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
 
     List<Feature> features = new ArrayList<>();
     List<String> open = new ArrayList<>();
-    Map<String, List<String>> gaps = new HashMap<>();
+
     columns.forEach(
         (title, column) -> {
-          gaps.put(options.mapping().name(title), options.missingValues(title).listed());
           if (column.isComplete()) {
             features.add(column.feature(title, options));
           } else {
@@ -131,7 +124,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
     Dataset table =
         new Dataset(
             new Dataset.Shape(names.size(), 1, options.window(), spec.outputs()),
-            new NoRows(names, gaps),
+            new NoRows(names),
             Labels.numbered("", new int[0], spec.outputs()));
     return new SchemaFile(spec, spec.target().map(table::predicting).orElse(table), options);
   }

@@ -2,7 +2,6 @@ package io.coppice.run.algorithm.statistics;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.protocol.privacy.GaussianAccountant;
@@ -10,13 +9,11 @@ import io.coppice.run.AgentData;
 import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
-import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
 
@@ -64,11 +61,6 @@ public final class Histograms extends SumAlgorithm {
     return run.preparesNoiselessTraining()
         ? 0
         : ofTraining(GaussianAccountant.muSquared(run.definition()));
-  }
-
-  @Override
-  public Optional<DataSpec> preprocessing(TrainingPlan run, RunModel last) {
-    return Optional.of(read(run, totals(run, last)).proposal().spec());
   }
 
   private static TableHistograms histograms(TrainingRun run) {

@@ -1,5 +1,2 @@
-/**
- * Federated statistics as a run of three rounds. Its result is a table for people, and the source
- * of the columns in a training run.
- */
+/** Federated histograms as a run of one round. Its result gives a table's preprocessing. */
 package io.coppice.run.algorithm.statistics;
