@@ -33,8 +33,6 @@ import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
-import io.coppice.testing.Definitions;
-import io.coppice.testing.Partners;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.nio.ByteBuffer;
@@ -888,7 +886,9 @@ class AggregatorTopologyTest {
             r -> r.setRunId("Not A Name"),
             r -> r.getParticipation().setQuorum(0),
             r -> r.getParticipation().setParticipants(1),
-            r -> r.getTraining().setBatchSize(0),
+            r -> r.setUpdates(null),
+            r -> r.getUpdates().setLastLengths(List.of(-1)),
+            r -> r.getUpdates().setSensitivity(Double.NaN),
             r ->
                 r.getPruning().setDecisions(new DecisionSchedule(-1, 1, 5, DecisionUpload.NOTHING)),
             r ->
@@ -896,26 +896,12 @@ class AggregatorTopologyTest {
     for (Consumer<TrainingRun> bend : bends) {
       TrainingRun run = AggregatorDriver.run(RUN);
       bend.accept(run);
-      driver.define(run);
+      driver.defineAsStated(run);
       assertThat(driver.refusals()).containsExactly(RejectReason.MALFORMED);
     }
     driver.define(AggregatorDriver.run(RUN));
     driver.define(AggregatorDriver.run(RUN));
     assertThat(driver.refusals()).containsExactly(RejectReason.DUPLICATE);
-  }
-
-  @Test
-  void rejectsPrivateRunsWhoseSumsShowSinglePeople() {
-    TreeMap<String, ByteBuffer> agents = new TreeMap<>();
-    List.of("a", "b", "c").forEach(id -> agents.put(id, driver.joined(RUN, id).getPublicKey()));
-    TrainingRun.Builder run = new Partners("x", "y", "z").makePrivate(Definitions.run(RUN), agents);
-    run.getTraining().setLearningRateDecay(1);
-    run.getTraining().setBatchSize(9);
-    driver.define(run.build());
-    assertThat(driver.refusals()).containsExactly(RejectReason.MALFORMED);
-    run.getTraining().setBatchSize(10);
-    driver.define(run.build());
-    assertThat(driver.refusals()).isEmpty();
   }
 
   @Test

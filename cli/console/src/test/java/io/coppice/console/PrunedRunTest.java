@@ -122,7 +122,7 @@ class PrunedRunTest {
 
   /** The labels are random. An open run has no secret randomness, so this always ends alike. */
   @Test
-  void validationEndsARunThatGainsNothing() throws Exception {
+  void validationChoosesAnEarlyRoundIfTheModelOverfits() throws Exception {
     List<String> rows = table(1500, 1);
     Random random = new Random(1);
     rows.replaceAll(row -> row.replaceFirst("(ill|well)$", random.nextBoolean() ? "ill" : "well"));
@@ -131,10 +131,18 @@ class PrunedRunTest {
 
     String demo =
         CommandRun.output(
-            "demo", "--agents", 3, "--rounds", 200, "--data", data, "--dir", directory);
+            "demo",
+            "--agents",
+            3,
+            "--set",
+            "training.weight-decay=0",
+            "--data",
+            data,
+            "--dir",
+            directory);
 
     assertThat(demo)
-        .contains("the network shrank from 64 to 32", "validation error has stopped falling")
+        .contains("from round 0. The partners' validation chose it.", "64 neurons per layer")
         .doesNotContain(RunView.CHOSEN_BY_SCORE, "What pruning saved");
     assertThat(CommandRun.output("audit", "verify", "--dir", directory)).contains("is verified");
   }

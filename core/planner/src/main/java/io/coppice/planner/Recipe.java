@@ -94,7 +94,8 @@ public final class Recipe {
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
     Stream.of("fedavg", TrainingPlan.TABLE_ALGORITHM, "solve")
         .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
-    if (run.continuesFrom().isPresent() || run.algorithm().solvesHead()) {
+    boolean isDenseTable = run.validatesEachRound() && run.prunesNothing();
+    if (run.continuesFrom().isPresent() || isDenseTable || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
     } else if (run.algorithm().trainsNetwork()) {
       choices.addAll(PruningDefaults.of(definition));

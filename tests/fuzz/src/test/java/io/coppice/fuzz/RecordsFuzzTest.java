@@ -232,7 +232,7 @@ class RecordsFuzzTest {
     switch (entry.topic()) {
       case SUBMISSIONS -> records.submission(entry);
       case METRICS -> records.metric(entry).ifPresent(_ -> show(run, entry));
-      case RUNS -> RunRecords.definition(entry, SERDES, 1, _ -> {}).flatMap(TrainingPlans::of);
+      case RUNS -> RunRecords.definition(entry, SERDES, 1, _ -> {}).ifPresent(TrainingPlans::of);
       case MASKS -> records.mask(entry);
       case AGGREGATES -> records.aggregate(entry);
       case CHECKPOINTS -> records.checkpoint(entry);

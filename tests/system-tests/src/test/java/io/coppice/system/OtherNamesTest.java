@@ -60,9 +60,9 @@ class OtherNamesTest extends CoalitionStory {
     awaitStatus("stay-1-statistics", "It waits for north;");
     List.copyOf(joins.values()).getLast().await("has not begun, because it waits for north.");
     append(north, "columns: {gender: sex}\nmissing: [crp]");
-    join.await("has none of the run's classes");
+    join.await("There is no class");
     append(north, "classes: {0: well, 1: ill}");
-    training.await("360 rows of 3 agents");
+    training.await("people from 3 agents");
     training.await("run watch");
     awaitEnd("stay-1");
     awaitChoice(north, "stay-1");

@@ -267,9 +267,13 @@ class TwelveMonthsTest extends CoalitionStory {
     command("run stop tumours-5");
     operator.run("invite", "south"); // an open invitation must not halt a restart
     reboot(north);
+    for (Machine unchanged : List.of(east, west)) {
+      joins.get(unchanged).await("It counts the same people again");
+      joins.get(unchanged).answer("yes");
+    }
     starting.await("Run dense-1 is defined");
     // North has more rows now, so the knots differ.
-    agree("dense-1", "north-agent", "Run dense-1 preprocesses your data in a new way", east, west);
+    agree("dense-1", "north-agent", "Run dense-1 preprocesses your data in a new way");
     command("run resume tumours-5");
     awaitEnd("tumours-5");
   }

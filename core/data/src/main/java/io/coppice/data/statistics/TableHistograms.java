@@ -150,7 +150,8 @@ public final class TableHistograms {
   }
 
   /**
-   * A table as {@link #ofPerson} takes it. No value makes this fail.
+   * A table as {@link #ofPerson} takes it. Before a training with noise, no value makes this fail.
+   * Otherwise a frequent class that the schema lacks does, as it would in that training.
    *
    * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or for windows before a
    *     training with noise
@@ -159,9 +160,12 @@ public final class TableHistograms {
     if (trainsWithNoise && table.width() > 1) {
       throw new DataFormatException("The run counts single rows, but these samples are windows.");
     }
-    return (trainsWithNoise ? table : TableSamples.withoutWindows(table))
-        .preprocessByRecord(raw, new Shape(raw.inputs(), 1, 1))
-        .noting(SchemaSkew.ofTarget(table, asked));
+    Shape input = new Shape(raw.inputs(), 1, 1);
+    Dataset rows = trainsWithNoise ? table : TableSamples.withoutWindows(table);
+    if (!trainsWithNoise) {
+      rows.preprocessPrivately(raw, input); // fails now, while a mapping can still mend the counts
+    }
+    return rows.preprocessByRecord(raw, input).noting(SchemaSkew.ofTarget(table, asked));
   }
 
   /**
@@ -265,11 +269,8 @@ public final class TableHistograms {
     notes.warnIf(
         unknown > 4 * spread,
         "unknown-classes",
-        "About %,.0f people have no label, or a class that the schema lacks, so training skips them.%s",
-        unknown,
-        trainsWithNoise
-            ? ""
-            : " A partner stays out if such a class is frequent there, until it maps its names or the schema lists the class.");
+        "About %,.0f people have no label, or a class that the schema lacks, so training skips them.",
+        unknown);
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
         asked.target().isPresent()

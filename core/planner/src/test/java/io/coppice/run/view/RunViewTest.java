@@ -104,8 +104,9 @@ class RunViewTest {
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     assertThat(RunStatus.of(view).missing()).containsOnlyKeys("a", "b");
     ledger(view, state, new AgentAccepted("a", key, 100, 100L, Instant.EPOCH));
-    assertThat(RunStatus.of(view))
-        .hasToString("The run has its agents, and waits for its first round");
+    assertThat(RunStatus.of(view).missing()).isEmpty();
+    assertThat(RunStatus.of(view).toString())
+        .contains("waits for the pruning service's first mask");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Mask;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
@@ -11,6 +12,7 @@ import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
@@ -308,10 +310,13 @@ class RunRecordsTest {
   private void isHarmless(Mutant mutant, Object record) {
     String change = mutant.raw().topic() + " " + mutant.kind() + " " + mutant.change();
     switch (record) {
-      case TrainingPlan found -> {
+      case RunDefinition found -> {
         assertThat(found.layout().size()).isPositive();
         assertThat(found.maskVersionIn(found.lastRound())).isNotNegative();
-        assertThat(found.cost().layers()).isEqualTo(found.layout().prunable().size());
+        TrainingPlans.of(found)
+            .ifPresent(
+                plan ->
+                    assertThat(plan.cost().layers()).isEqualTo(found.layout().prunable().size()));
       }
       case LedgerEvent event ->
           assertThat(event)

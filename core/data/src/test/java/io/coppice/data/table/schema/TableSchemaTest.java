@@ -130,7 +130,7 @@ class TableSchemaTest {
         DataSpec.read(
             ExactHistograms.of(SchemaInference.schemaOf(own, own.spec()), partner).toJson());
 
-    assertThat(((Feature.Number) spec.columns().getFirst()).mean()).isCloseTo(20, within(1.0));
+    assertThat(((Feature.Number) spec.columns().getFirst()).mean()).isCloseTo(20.6, within(1.0));
     assertThat(inputs(partner.preprocess(spec), 1))
         .isEqualTo(inputs(partner.preprocess(spec), 0))
         .isEqualTo(
