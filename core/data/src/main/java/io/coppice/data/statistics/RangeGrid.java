@@ -131,10 +131,14 @@ final class RangeGrid {
     return cell < first || cell > last;
   }
 
-  /** People by value, from the counts by cell and the deviation of their noise. */
-  SortedMap<Double, Long> values(double[] counts, double spread) {
+  /**
+   * People by value, from the counts by cell and the deviation of their noise.
+   *
+   * @param atLeast so many people are placed, even if their cells hardly stand out from the noise
+   */
+  SortedMap<Double, Long> values(double[] counts, double spread, double atLeast) {
     SortedMap<Double, Long> values = new TreeMap<>();
-    double[] below = cumulative(counts, occupied(counts, spread));
+    double[] below = cumulative(counts, occupied(counts, spread, atLeast));
     long given = 0;
     for (int cell = 0; cell < length(); cell++) {
       double width = holdsOneNumber(cell, counts, spread) ? 0 : edges[cell + 1] - edges[cell];
@@ -170,9 +174,10 @@ final class RangeGrid {
   }
 
   /** Takes the most significant interval of the remaining cells, as long as there is one. */
-  private BitSet occupied(double[] counts, double spread) {
+  private BitSet occupied(double[] counts, double spread, double atLeast) {
     BitSet found = new BitSet();
     while (true) {
+      boolean lacksPeople = found.stream().mapToDouble(cell -> counts[cell]).sum() < atLeast;
       double best = 0;
       int bestFrom = 0;
       int bestTo = 0;
@@ -188,8 +193,8 @@ final class RangeGrid {
               !isOutside(from)
                   && to - from <= SHORT
                   && (found.get(to) || (from > 0 && found.get(from - 1)));
-          if (score > best
-              && score > spread * (found.isEmpty() ? FIRST : isBeside ? BESIDE : APART)) {
+          double needed = spread * (found.isEmpty() ? FIRST : isBeside ? BESIDE : APART);
+          if (score > best && (score > needed || (lacksPeople && !isOutside(from)))) {
             best = score;
             bestFrom = from;
             bestTo = to;

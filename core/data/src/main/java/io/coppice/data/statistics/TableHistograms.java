@@ -274,7 +274,7 @@ public final class TableHistograms {
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
         asked.target().isPresent()
-            ? spec.predicting(target(Moments.of(target.values(signed, spread))))
+            ? spec.predicting(target(Moments.of(values(target, signed, spread))))
             : spec.with(asked.classes(), shares(counts, spread, LEARNABLE * noise, notes));
     return new Result(new Proposal(labelled, notes.list()), people, rows, noise, contradictions);
   }
@@ -326,17 +326,26 @@ public final class TableHistograms {
                     + ", so check its spelling."));
   }
 
+  /**
+   * In a small table, only one frequent value may stand out. Partners would refuse a scaling by
+   * that value alone.
+   */
+  private SortedMap<Double, Long> values(Cells cells, double[] counts, double spread) {
+    double filled = counts[peopleAt] - counts[cells.of(MISSING)];
+    double atLeast = trainsWithNoise ? 0 : 0.95 * filled - 3 * spread;
+    return cells.grid().values(cells.own(counts), spread, atLeast);
+  }
+
   private Feature column(
       Feature.Number asked, Cells cells, double[] counts, double spread, int mostRamps) {
-    SortedMap<Double, Long> values = cells.values(counts, spread);
+    SortedMap<Double, Long> values = values(cells, counts, spread);
     double missing = counts[cells.of(MISSING)];
     Moments moments = Moments.of(values);
     // Noise can hide a long tail, and a training without noise refuses the huge inputs that follow.
     List<Double> knots = asked.ramps().orElseThrow().knots();
+    double hiddenShare = trainsWithNoise ? 0 : spread / Math.max(1, counts[peopleAt]);
     double leastDeviation =
-        trainsWithNoise || spread == 0
-            ? 0
-            : Moments.rounded((knots.getLast() - knots.getFirst()) / 100, 2);
+        Moments.rounded((knots.getLast() - knots.getFirst()) * Math.sqrt(hiddenShare) / 3, 2);
     return new Feature.Number(
             asked.name(),
             moments.mean(),
@@ -391,10 +400,6 @@ public final class TableHistograms {
 
     int of(float value) {
       return first + (value < MISSING ? grid.cell(value) : grid.length());
-    }
-
-    SortedMap<Double, Long> values(double[] counts, double spread) {
-      return grid.values(own(counts), spread);
     }
 
     double outside(double[] counts, double spread) {

@@ -7,6 +7,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Proposal;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.table.schema.SchemaInference;
@@ -186,5 +187,23 @@ class TableHistogramsTest {
         (Feature.Number)
             ExactHistograms.of(SchemaInference.schemaOf(all, all.spec()), all).columns().getLast();
     assertThat(dose.ramps().orElseThrow().knots()).startsWith(0.0, 1.0, 2.0, 3.0, 4.0);
+  }
+
+  /** A third of the doses are 0. The others are spread too thinly to stand out from the noise. */
+  @Test
+  void aSmallTableIsNotScaledByItsOneFrequentValue() throws IOException {
+    trainsWithNoise = false;
+    TableHistograms histograms = histograms(i -> i % 2);
+    Dataset all =
+        table(
+            "all",
+            300,
+            i -> "P%d,%d.5,%s,%d".formatted(i, 20 + i % 19, i < 100 ? 0 : i / 25.0, i % 2));
+
+    Proposal found =
+        histograms.read(sum(histograms, all), 12.0 * TableHistograms.PERSON, 1).proposal();
+
+    assertThat(((Feature.Number) found.spec().columns().getLast()).mean())
+        .isCloseTo(5.3, within(0.7));
   }
 }
