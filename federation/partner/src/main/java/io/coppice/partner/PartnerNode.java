@@ -703,6 +703,9 @@ public final class PartnerNode implements AutoCloseable {
                 .formatted(
                     GaussianAccountant.epsilonText(GaussianAccountant.muSquared(run.definition())))
             : "without differential privacy";
+    if (run.preparesNoiselessTraining()) {
+      privacy += ", for a training without it";
+    }
     return "Joining run %s, which %s your data, %s."
         .formatted(
             run.id(), run.countsRawValues() ? "collects statistics of" : "trains on", privacy);
