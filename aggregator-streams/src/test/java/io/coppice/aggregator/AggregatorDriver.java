@@ -466,6 +466,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
             .filter(RoundClosed.class::isInstance)
             .map(RoundClosed.class::cast)
             .toList();
-    return Submissions.basis(runs.getOrDefault(runId, run(runId)), round, mask, closed);
+    TrainingRun run = runs.containsKey(runId) ? runs.get(runId) : run(runId);
+    return Submissions.basis(run, round, mask, closed);
   }
 }

@@ -52,8 +52,8 @@ class PrunedRunTest {
         CommandRun.output(
             "demo",
             "--privacy",
-            "--model",
-            "tabular",
+            "--set",
+            "algorithm=fedavg",
             "--agents",
             3,
             "--data",

@@ -88,7 +88,7 @@ class RunConsentTest {
         "training.weight-decay=0.5",
         "privacy.range=100",
         "rounds=1000",
-        "pruning.width=128",
+        "model.width=128",
         "pruning.policy=prunefl",
         "encoding.bits=0"
       })

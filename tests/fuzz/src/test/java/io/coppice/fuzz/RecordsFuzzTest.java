@@ -15,6 +15,7 @@ import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunJson;
@@ -200,13 +201,8 @@ class RecordsFuzzTest {
   void findingsStillReachTheirCheck(String finding, String detail) throws IOException {
     byte[] input = Files.readAllBytes(Repository.file(FINDINGS + finding));
     byte[] value = Arrays.copyOfRange(input, 2, input.length);
-    List<String> details = new ArrayList<>();
-    RunRecords.definition(
-        new Entry(TOPICS.get(input[1]), 0, 0, 0, "run", value),
-        SERDES,
-        1,
-        ignored -> details.add(ignored.detail()));
-    assertThat(details).singleElement().asString().contains(detail);
+    assertThat(DefinitionValidator.fault(SERDES.runs.deserialize("", value)).orElseThrow())
+        .contains(detail);
   }
 
   private static boolean isCheap(Run run, Entry entry) {

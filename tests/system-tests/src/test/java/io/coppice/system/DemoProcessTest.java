@@ -72,7 +72,7 @@ class DemoProcessTest {
     theLogHolds(directory);
   }
 
-  /** The network learns the noise of 30 columns by heart, so its last round is not its best. */
+  /** Plain FedAvg learns the noise of 30 columns by heart, so its last round is not its best. */
   @Test
   void allCommandsTakeTheBestRound() throws Exception {
     Random random = new Random(1);
@@ -93,6 +93,7 @@ class DemoProcessTest {
         "--rounds=12",
         "--model=tabular",
         "--pruning=none",
+        "--set=algorithm=fedavg",
         "--local-steps=50",
         "--set=evaluation.every=1");
 

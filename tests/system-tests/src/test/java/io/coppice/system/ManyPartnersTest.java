@@ -39,6 +39,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -146,6 +147,23 @@ class ManyPartnersTest {
     return TrainingPlans.find(cluster.kafka(), Optional.of(id)).orElseThrow();
   }
 
+  private void awaitAgents(String id, int count) throws InterruptedException {
+    Await.until(
+        id + " is defined",
+        () -> TrainingPlans.find(cluster.kafka(), Optional.of(id)).isPresent(),
+        members.getFirst().output::toString);
+    cluster.await(
+        run(id),
+        "agents and keepers have joined",
+        log ->
+            log.joins().stream()
+                    .map(joined -> joined.getAgentId())
+                    .filter(agent -> agent.endsWith("-agent"))
+                    .distinct()
+                    .count()
+                == count);
+  }
+
   private RunLog finish(String id) throws InterruptedException {
     TrainingPlan run = run(id);
     RunLog log =
@@ -186,7 +204,7 @@ class ManyPartnersTest {
 
     assertThat(start(first + " --set privacy.quorum=10"))
         .contains("without privacy.epsilon it must be 11");
-    assertThat(start(first + " --set privacy.keepers=p01,p02")).contains("of 11 agents");
+    assertThat(start(first + " --set privacy.keepers=p01,p02")).contains("from 11 agents");
     List<RunLog> logs = List.of(finish("eleven-1-statistics"), finish("eleven-1"));
     assertThat(start("--from last:eleven-1 --rounds 1")).contains("The keepers are p01, p02;");
 
@@ -210,25 +228,19 @@ class ManyPartnersTest {
   @Test
   void thirtyFinishWithNoiseWhileAThirdAreAway() throws Exception {
     invite(30);
-    assertThat(
-            start(
-                "--run thirty --accept-unprotected --rounds 3 --model logistic --set privacy.epsilon=8 --set agents.deadline=15s --data "
-                    + table("operator")))
-        .contains("The keepers are p00, p01, p02;", "needs 15 of 30 partners");
+    String options =
+        "--run thirty --accept-unprotected --rounds 3 --model logistic --set privacy.epsilon=8 --set agents.deadline=15s --data "
+            + table("operator");
 
-    // Five leave after they have joined, and five never come.
+    // Five never come, and five leave after they have joined the training.
     join(members.subList(0, 25));
-    TrainingPlan run = run("thirty");
-    cluster.await(
-        run,
-        "agents and keepers have joined",
-        log ->
-            log.joins().stream()
-                    .map(joined -> joined.getAgentId())
-                    .filter(id -> id.endsWith("-agent"))
-                    .distinct()
-                    .count()
-                == 25);
+    FutureTask<String> starting = new FutureTask<>(() -> start(options));
+    Thread.ofPlatform().daemon().start(starting);
+    awaitAgents("thirty-statistics", 25);
+    assertThat(cluster.command("run resume thirty-statistics").err()).isEmpty();
+    assertThat(starting.get())
+        .contains("The keepers are p00, p01, p02;", "needs 15 of 30 partners");
+    awaitAgents("thirty", 25);
     stop(running.subList(20, 25));
     assertThat(cluster.command("run resume thirty").err()).isEmpty();
 

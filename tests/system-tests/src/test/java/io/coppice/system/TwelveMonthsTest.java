@@ -242,6 +242,8 @@ class TwelveMonthsTest extends CoalitionStory {
   private void dataChange() throws IOException {
     write(north.file("patients.csv"), head, rows.subList(80, 179));
     joins.get(north).await("uses 50 of your 99 samples");
+    // Work that has to wait for a run would put off the next test twenty times as long.
+    joins.get(north).await("A model trained only on your earlier data");
     start("--from last --rounds 1"); // later months inherit that
     awaitEnd("tumours-3");
     assertThat(joins.get(north).output()).contains("Run tumours-3 uses 50 of your 99 samples");
