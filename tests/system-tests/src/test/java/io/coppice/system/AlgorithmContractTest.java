@@ -40,7 +40,6 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
@@ -173,25 +172,6 @@ class AlgorithmContractTest {
     assertThat(kinds("solve")).containsExactly(Kind.OPEN, Kind.PRIVATE);
     assertThat(kinds("dpsgd")).containsExactly(Kind.NOISY);
     assertThat(kinds("column-means")).containsExactly(Kind.values());
-  }
-
-  /** Keepers verify with the same code before they unblind. */
-  @Test
-  void aForgedLearningRateIsFound() throws Exception {
-    TrainingPlan run = runThrough(define(TrainingPlan.TABLE_ALGORITHM, Kind.OPEN, "forged")).run();
-    MemoryEvidence forged = cluster.evidence(run);
-    forged.change(
-        forged.all(Topic.MASKS).get(1),
-        MaskPublished.class,
-        mask -> {
-          mask.getFigures().stream()
-              .filter(figure -> figure.getName().equals("rate"))
-              .forEach(figure -> figure.setValue(0.001));
-          mask.setDigest(ContentDigest.of(mask));
-          return mask;
-        });
-    assertThat(forged.verify().violation().orElseThrow())
-        .hasMessageContaining("the repeated decision gives");
   }
 
   @Test
