@@ -94,7 +94,7 @@ class OwnFilesTest {
           data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs; it has age. If only the name differs, write 'columns: {YOUR_TITLE: size}' in TMP/data.yaml. If you have no such column, write 'missing: [size]'.
           data check TMP/sick.csv --file TMP/run.yaml   | TMP/sick.csv:3: There is no class 'sick' in this run; its classes are no, yes.
           run start --dry-run --file TMP/typo.yaml      | TMP/typo.yaml:2:9: There is no setting model.fiel: did you mean model.file?
-          run start --dry-run --file TMP/model.yaml     | TMP/model.yaml:1:8: model is a group of settings: model.file, model.network, model.input, model.classes, model.loss.
+          run start --dry-run --file TMP/model.yaml     | TMP/model.yaml:1:8: model is a group of settings: model.file, model.network, model.input, model.classes, model.width, model.loss.
           run start --dry-run --file TMP/data.yaml.txt  | TMP/data.yaml.txt:2:11: There is no setting data.clases: did you mean data.classes?
           run start --dry-run --file TMP/gone.yaml      | TMP/gone.yaml:1:15: model.file: There is no file TMP/gone.onnx.
           demo --dir TMP/run --model TMP/cut.onnx --data ../../data/breast-cancer | --model: TMP/cut.onnx is not an ONNX model, or it is truncated.

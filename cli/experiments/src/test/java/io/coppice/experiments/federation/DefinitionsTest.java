@@ -356,9 +356,9 @@ class DefinitionsTest {
           demo iid | small | training.server-optimiser=adam ; for adam, set algorithm=fedavg
           demo iid | small | agents.participants=2 ; leave agents.participants out, or set algorithm=fedavg
           demo iid | small | cost=measured ; does not use measured costs
-          demo iid | small | pruning.density=0.3 ; width does not use pruning.density
+          demo iid | small | pruning.density=0.3 ; none does not use pruning.density
           demo iid | images | pruning.max-density=0.3 ; or use --pruning prunefl
-          demo iid | small | max-size=1kB ; the smallest budget that it can meet is --max-size
+          start 3 OPTIONAL | small | max-size=1kB ; the smallest budget that it can meet is --max-size
           check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
           start 3 OPTIONAL | none | pruning.policy=prunefl max-size=2kB ; leave --pruning out
           start 3 OPTIONAL | small | - | pruning.density=0.3 ; or use --pruning prunefl
@@ -376,11 +376,11 @@ class DefinitionsTest {
       textBlock =
           """
           demo iid | small | model.network=mlp ; not-the-table-recipe
-          demo iid | small | pruning.policy=units ; not-the-table-recipe
+          demo iid | small | pruning.policy=units ; ''
           demo iid | small | algorithm=fedavg ; not-the-table-recipe
-          compare iid | small | pruning.policy=none ; not-the-table-recipe
+          compare iid | small | pruning.policy=none ; ''
           start 4 REQUIRED | large | model.network=mlp ; not-the-table-recipe
-          start 3 OPTIONAL | small | - | pruning.policy=units ; not-the-table-recipe
+          start 3 OPTIONAL | small | - | pruning.policy=units ; ''
           demo iid | small | pruning.half-life=5 ; unused-setting
           demo iid | small | pruning.policy=none ; ''
           demo iid | windows | - ; ''
