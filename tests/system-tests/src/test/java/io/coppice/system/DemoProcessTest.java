@@ -94,6 +94,7 @@ class DemoProcessTest {
         "--model=tabular",
         "--pruning=none",
         "--set=algorithm=fedavg",
+        "--set=training.weight-decay=0",
         "--local-steps=50",
         "--set=evaluation.every=1");
 

@@ -113,7 +113,8 @@ class TwelveMonthsTest extends CoalitionStory {
     Path ofSouth = south.file("south/current").toRealPath();
 
     swapLabels(east, south);
-    start("--from last:tumours-1 --learning-rate 0.2 --set training.local-steps=100");
+    start(
+        "--from last:tumours-1 --learning-rate 0.2 --set training.batch=20 --set training.local-steps=100");
     awaitEnd("tumours-10");
     awaitStatus("tumours-10", "The run made the model worse");
     for (Machine hospital : List.of(north, south)) {
