@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The user's graph for storage and export. It keeps names, operators and the order of axes, but is
@@ -108,10 +109,11 @@ final class StoredGraph {
             .map(entry -> relative(shapeOf(entry.getKey()), entry.getValue()))
             .collect(Collectors.toMap(TensorProto::getName, tensor -> tensor));
     for (TensorProto.Builder tensor : resized.getGraphBuilder().getInitializerBuilderList()) {
-      if (dims.containsKey(tensor.getName())) {
-        tensor.clearDims().addAllDims(dims.get(tensor.getName()));
-      } else if (relative.containsKey(tensor.getName())) {
-        tensor.clear().mergeFrom(relative.get(tensor.getName()));
+      String name = tensor.getName();
+      if (relative.containsKey(name)) {
+        tensor.clear().mergeFrom(relative.get(name));
+      } else if (dims.containsKey(name)) {
+        tensor.clearDims().addAllDims(dims.get(name));
       }
     }
     for (NodeProto.Builder node : resized.getGraphBuilder().getNodeBuilderList()) {
@@ -128,11 +130,13 @@ final class StoredGraph {
   /** The shape after a Reshape, in which 0 keeps a size and -1 stands for what is left. */
   private static TensorProto relative(String name, GraphReader.Reshaped reshaped) {
     List<Integer> to = new ArrayList<>(reshaped.to());
-    if (to.size() == 1) {
-      to.set(0, -1);
-    } else if (to.getFirst().equals(reshaped.from().getFirst())) {
-      to.set(0, 0);
+    int rest = IntStream.range(0, to.size()).filter(axis -> to.get(axis) > 1).max().orElse(0);
+    for (int axis = 0; axis < Math.min(rest, reshaped.from().size()); axis++) {
+      if (to.get(axis).equals(reshaped.from().get(axis))) {
+        to.set(axis, 0);
+      }
     }
+    to.set(rest, -1);
     return shape(name, 0, to);
   }
 

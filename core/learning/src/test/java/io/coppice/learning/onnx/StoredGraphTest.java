@@ -11,7 +11,9 @@ import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
+import io.coppice.pruning.Units;
 import java.nio.file.Files;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -166,5 +168,33 @@ class StoredGraphTest {
       tensor.addInt64Data(value);
     }
     return tensor.addDims(values.length);
+  }
+
+  /** Keras flattens with a transpose, and a Reshape whose size depends on the channels. */
+  @Test
+  void aReshapeFollowsTheChannelsThatAreCut() {
+    ModelProto.Builder model = ModelProto.newBuilder().setIrVersion(8);
+    model.addOpsetImportBuilder().setVersion(15);
+    var graph =
+        model
+            .getGraphBuilder()
+            .addInput(Protos.batch("x", DataType.FLOAT_VALUE, List.of(1, 2, 3)))
+            .addOutput(Protos.batch("y", DataType.FLOAT_VALUE, List.of(2)))
+            .addInitializer(Protos.tensor("kernel", List.of(4, 1, 1, 1), random(4)))
+            .addInitializer(Protos.vector("shape", List.of(-1L, 24L)))
+            .addInitializer(Protos.tensor("dense", List.of(24, 2), random(48)));
+    Protos.node(graph, "Conv", "maps", "x", "kernel");
+    Protos.node(graph, "Transpose", "last", "maps")
+        .addAttribute(Protos.integers("perm", 0, 2, 3, 1));
+    Protos.node(graph, "Reshape", "flat", "last", "shape");
+    Protos.node(graph, "MatMul", "y", "flat", "dense");
+    OnnxNetwork network = OnnxNetwork.of(model.build());
+    Units units = Units.of(network.stack());
+    BitSet active = units.all();
+    active.clear(units.layers().getFirst().made()[0]);
+
+    Architecture cut = network.resized(units.compact(active, network.stack()).layout());
+
+    assertThat(cut.layout().size()).isEqualTo(3 + 18 * 2);
   }
 }
