@@ -1,9 +1,9 @@
 package io.coppice.learning.export;
 
-import static io.coppice.common.Preconditions.checkArgument;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import io.coppice.common.Resources;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.data.DataSpec;
@@ -13,13 +13,16 @@ import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
-import java.io.IOException;
-import java.io.InputStream;
+import io.coppice.learning.onnx.Precision;
+import io.coppice.learning.onnx.QuantisedWeights;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -38,53 +41,48 @@ public final class CFile {
   private static final Pattern FUNCTION = Pattern.compile("cp_\\w+\\(");
 
   private final TrainedModel model;
-  private final boolean int8;
 
-  /** The parameters as the file computes with them. */
+  /** Pruned weights are 0. */
   private final float[] parameters;
 
-  private final StringBuilder constants = new StringBuilder();
+  /** Writes each constant. Many callers need only the sizes, so the text is made late. */
+  private final List<Consumer<StringBuilder>> constants = new ArrayList<>();
+
   private final StringBuilder calls = new StringBuilder();
 
   /** What each part of the input means. */
   private final List<String> inputs = new ArrayList<>();
 
-  private int arrays;
   private long constantBytes;
 
-  // A layer reads from one end of a buffer, and writes to the other.
-  private String values = "ram";
-  private int floats;
+  private final CBuffer ram;
 
   /**
-   * @param int8 whether weights are rounded to 8 bits, with one scale per channel or neuron
+   * Translates a model, and stores its weights in its precision.
+   *
    * @throws IllegalArgumentException if there is no C code for a layer, or a parameter is not a
    *     number, or the model is a blend
    */
-  public CFile(TrainedModel model, boolean int8) {
+  public CFile(TrainedModel model) {
     if (model.blend().isPresent()) {
       throw new IllegalArgumentException(
           "This model is a blend with a partner's own models, which have no C code; export the common.onnx beside it.");
     }
     this.model = model;
-    this.int8 = int8;
     this.parameters = model.mask().appliedTo(model.parameters());
     LayerStack stack = model.architecture().stack();
-    prepare(model.data(), stack.input());
-    for (int i = 0; i < stack.layers().size(); i++) {
-      add(stack.layers().get(i), stack.input(i), stack.output(i));
+    this.ram = new CBuffer(stack.input().size());
+    for (float parameter : parameters) {
+      checkFinite(parameter);
     }
+    prepare(model.data(), stack.input());
+    add(stack);
     model.data().target().ifPresent(t -> scale(stack.output(), _ -> t.deviation(), _ -> t.mean()));
     int outputs = model.architecture().classes();
     String offsets = model.offsets().isEmpty() ? NONE : reals(outputs, model.offsets()::get);
-    call("return cp_answer", values, "output", outputs, offsets);
+    call("return cp_answer", ram.current(), "output", outputs, offsets);
     constantBytes +=
         model.data().classes().stream().mapToInt(c -> c.getBytes(UTF_8).length + 5).sum();
-  }
-
-  /** The model that the file computes: the given one, with its weights rounded. */
-  public TrainedModel model() {
-    return model.with(model.architecture(), model.mask(), parameters);
   }
 
   /** Flash for weights and other constants, without code. */
@@ -92,9 +90,13 @@ public final class CFile {
     return constantBytes;
   }
 
-  /** The RAM that the model needs, excluding the stack and the caller's input and output. */
+  /** The RAM for the function's buffer, input and output, without the stack. */
   public long ramBytes() {
-    return (long) Float.BYTES * floats;
+    return Float.BYTES * (ram.peak() + inputSize() + model.architecture().classes());
+  }
+
+  private int inputSize() {
+    return inputs.size() * model.architecture().stack().input().positions();
   }
 
   /**
@@ -102,11 +104,13 @@ public final class CFile {
    *
    * @param name the start of the names that other files see; a C identifier
    */
-  public String text(String name) throws IOException {
+  public String text(String name) {
     List<String> classes = model.data().classes();
     Shape in = model.architecture().stack().input();
     int outputs = model.architecture().classes();
 
+    StringBuilder arrays = new StringBuilder();
+    constants.forEach(constant -> constant.accept(arrays));
     return """
         /* Made by Coppice from run %s, after round %s. C99; needs no library and no heap.%s
          *
@@ -135,27 +139,37 @@ public final class CFile {
             classes.isEmpty()
                 ? "The output is the predicted number, in its unit."
                 : "The output has a logit for each class. The result is the index of the highest.",
-            int8 ? "signed char" : "float",
+            switch (model.precision()) {
+              case INT8 -> "signed char";
+              case INT16 -> "short";
+              case FLOAT32 -> "float";
+            },
             functions(),
-            constants,
+            arrays,
             classes.isEmpty()
                 ? ""
                 : "const char *const %s_classes[] = {%s};\n\n"
                     .formatted(name, classes.stream().map(CFile::quoted).collect(joining(", "))),
             name,
-            inputs.size() * in.positions(),
+            inputSize(),
             outputs,
-            floats,
+            ram.peak(),
             calls);
   }
 
-  /** Compilers warn of functions that nobody calls. */
-  private String functions() throws IOException {
-    try (InputStream file = CFile.class.getResourceAsStream("layers.c")) {
-      return Stream.of(new String(file.readAllBytes(), UTF_8).split("\\R\\R"))
-          .filter(c -> FUNCTION.matcher(c).results().allMatch(f -> calls.indexOf(f.group()) >= 0))
-          .collect(joining("\n\n"));
+  /** Compilers warn of functions that nobody calls. In the file, each stands before its callers. */
+  private String functions() {
+    StringBuilder needed = new StringBuilder();
+    for (String part :
+        List.of(Resources.text(CFile.class, "layers.c").split("\\R\\R")).reversed()) {
+      Matcher function = FUNCTION.matcher(part);
+      if (!function.find()
+          || calls.indexOf(function.group()) >= 0
+          || needed.indexOf(function.group()) >= 0) {
+        needed.insert(0, needed.isEmpty() ? part : part + "\n\n");
+      }
     }
+    return needed.toString();
   }
 
   private void prepare(DataSpec data, Shape in) {
@@ -183,9 +197,8 @@ public final class CFile {
           entry(new Feature.Input(-Float.MAX_VALUE, Float.MAX_VALUE, mean, deviation, 0, 0)));
       inputs.add("channel " + c + ", not scaled; pixels are from 0 to 1");
     }
-    floats = in.size();
     String table = array("cp_column", 32, columns.size(), columns::get);
-    call("cp_prepare", "input", values, columns.size(), in.positions(), table);
+    call("cp_prepare", "input", ram.current(), columns.size(), in.positions(), table);
   }
 
   /** A {@code cp_column} that reads the next part of the caller's input. */
@@ -201,13 +214,19 @@ public final class CFile {
         real(i.missing()));
   }
 
+  private void add(LayerStack stack) {
+    for (int i = 0; i < stack.layers().size(); i++) {
+      add(stack.layers().get(i), stack.input(i), stack.output(i));
+    }
+  }
+
   private void add(LayerSpec layer, Shape in, Shape out) {
     switch (layer) {
       case LayerSpec.Convolution c ->
-          weigh(c, in, out, "cp_convolve", window(in, out, c.rows(), c.columns()), in.channels());
+          weigh(c, out, "cp_convolve", window(in, out, c.rows(), c.columns()), in.channels());
       case LayerSpec.DepthwiseConvolution c ->
-          weigh(c, in, out, "cp_convolve", window(in, out, c.rows(), c.columns()), 1);
-      case LayerSpec.Linear l -> weigh(l, in, out, "cp_linear", in.size(), out.size());
+          weigh(c, out, "cp_convolve", window(in, out, c.rows(), c.columns()), 1);
+      case LayerSpec.Linear l -> weigh(l, out, "cp_linear", in.size(), out.size());
       case LayerSpec.MaxPool p -> pool(in, out, p.rows(), p.columns(), 0, 0);
       case LayerSpec.AveragePool p ->
           pool(in, out, p.rows(), p.columns(), 1, p.countPadding() ? 1 : 0);
@@ -222,22 +241,23 @@ public final class CFile {
             c -> at(n, Role.BIAS, c) - at(n, Role.RUNNING_MEAN, c) * factor.applyAsDouble(c));
       }
       case LayerSpec.Scaling s -> scale(out, s.factors()::get, s.shifts()::get);
-      case LayerSpec.Relu _ -> call("cp_rectify", values, out.size(), 1, 0, MAX);
+      case LayerSpec.Relu _ -> call("cp_rectify", writable(), out.size(), 1, 0, MAX);
       case LayerSpec.Activation(ActivationFunction curve, double a, double b) -> {
         switch (curve) {
           case LINE -> scale(out, _ -> a, _ -> b);
-          case CLIP -> call("cp_rectify", values, out.size(), 1, bound(a), bound(b));
-          case LEAKY_RELU -> call("cp_rectify", values, out.size(), real(a), "-" + MAX, MAX);
+          case CLIP -> call("cp_rectify", writable(), out.size(), 1, bound(a), bound(b));
+          case LEAKY_RELU -> call("cp_rectify", writable(), out.size(), real(a), "-" + MAX, MAX);
           default -> throw unknown("the activation " + curve);
         }
       }
       case LayerSpec.Flatten _, LayerSpec.Reshape _ -> {}
       case LayerSpec.Rearrangement r -> {
         String sources = array("int", 4, out.size(), i -> r.source(in, i));
-        call("cp_move", values, next(in, out), out.size(), sources);
+        call("cp_move", ram.current(), ram.next(out.size()), out.size(), sources);
       }
       case LayerSpec.Parameterised p ->
           throw unknown(p.getClass().getSimpleName() + " (" + p.name() + ")");
+      case LayerSpec.Residual r -> residual(r.stacks(in));
       case LayerSpec.Branching b -> throw unknown(b.getClass().getSimpleName() + " blocks");
     }
   }
@@ -248,27 +268,55 @@ public final class CFile {
             .formatted(model.architecture().network(), layer));
   }
 
-  private void weigh(
-      LayerSpec.Weighted layer, Shape in, Shape out, String function, Object a, int b) {
+  /** The input waits while the body runs, and the body's result while the shortcut runs. */
+  private void residual(List<LayerStack> branches) {
+    CBuffer.Slot input = writable();
+    ram.hold(input);
+    add(branches.getFirst());
+    if (ram.current().isAtEnd() == input.isAtEnd()) {
+      copy();
+    }
+    CBuffer.Slot sum = ram.current();
+    ram.hold(sum);
+    ram.resume(input);
+    add(branches.getLast());
+    call("cp_add", ram.current(), sum, sum.size(), 1, 1);
+    ram.resume(sum);
+  }
+
+  /** The current values for a layer that works in place; a copy if a shortcut still needs them. */
+  private CBuffer.Slot writable() {
+    if (ram.isHeld()) {
+      copy();
+    }
+    return ram.current();
+  }
+
+  private void copy() {
+    CBuffer.Slot from = ram.current();
+    call("cp_move", from, ram.next(from.size()), from.size(), NONE);
+  }
+
+  private void weigh(LayerSpec.Weighted layer, Shape out, String function, Object a, int b) {
     ParameterTensor tensor = model.layout().find(layer.name(), Role.WEIGHT).orElseThrow();
-    float[] stored = Arrays.copyOfRange(parameters, tensor.offset(), tensor.end());
-    int length = stored.length / out.channels();
-    float[] scales = new float[out.channels()];
-    for (int i = 0; i < stored.length; i++) {
-      scales[i / length] = Math.max(scales[i / length], Math.abs(stored[i]) / Byte.MAX_VALUE);
+    float[] weights = Arrays.copyOfRange(parameters, tensor.offset(), tensor.end());
+    BitSet stored = new BitSet();
+    IntStream.range(0, weights.length).filter(i -> weights[i] != 0).forEach(stored::set);
+    byte[] bits = Arrays.copyOf(stored.toByteArray(), Math.ceilDiv(weights.length, Byte.SIZE));
+    boolean isSparse = weights.length - stored.cardinality() > bits.length;
+    String bitmap = isSparse ? array("unsigned char", 1, bits.length, i -> bits[i] & 0xff) : NONE;
+    int[] places = (isSparse ? stored.stream() : IntStream.range(0, weights.length)).toArray();
+
+    IntFunction<Object> value = i -> real(weights[places[i]]);
+    IntToDoubleFunction scales = null;
+    if (model.precision() != Precision.FLOAT32) {
+      QuantisedWeights quantised = QuantisedWeights.of(weights, out.channels(), model.precision());
+      value = i -> quantised.levels()[places[i]];
+      scales = o -> quantised.scales()[o];
     }
-    for (int i = 0; int8 && i < stored.length; i++) {
-      stored[i] = Math.clamp(Math.round(stored[i] / scales[i / length]), -127, 127);
-      parameters[tensor.offset() + i] = stored[i] * scales[i / length];
-    }
-    String weights =
-        array(
-            "cp_weight",
-            int8 ? 1 : 4,
-            stored.length,
-            i -> int8 ? (int) stored[i] : real(stored[i]));
-    call(function, values, next(in, out), a, b, weights);
-    scale(out, int8 ? o -> scales[o] : null, layer.bias() ? o -> at(layer, Role.BIAS, o) : null);
+    String values = array("cp_weight", model.precision().bytes(), places.length, value);
+    call(function, ram.current(), ram.next(out.size()), a, b, values, bitmap);
+    scale(out, scales, layer.bias() ? o -> at(layer, Role.BIAS, o) : null);
   }
 
   private double at(LayerSpec.Parameterised layer, Role role, int index) {
@@ -276,13 +324,25 @@ public final class CFile {
   }
 
   private void pool(Shape in, Shape out, Axis rows, Axis columns, int mean, int padded) {
-    call("cp_pool", values, next(in, out), window(in, out, rows, columns), mean, padded);
+    call(
+        "cp_pool",
+        ram.current(),
+        ram.next(out.size()),
+        window(in, out, rows, columns),
+        mean,
+        padded);
   }
 
   /** Factors and shifts by channel; null for none. */
   private void scale(Shape shape, IntToDoubleFunction factors, IntToDoubleFunction shifts) {
     int count = shape.channels();
-    call("cp_scale", values, count, shape.positions(), reals(count, factors), reals(count, shifts));
+    call(
+        "cp_scale",
+        writable(),
+        count,
+        shape.positions(),
+        reals(count, factors),
+        reals(count, shifts));
   }
 
   private String reals(int count, IntToDoubleFunction value) {
@@ -294,13 +354,6 @@ public final class CFile {
         "cp_window", 56, 1, _ -> group(group(in), group(out), group(rows), group(columns)));
   }
 
-  /** Turns to the other end of the buffer, and returns it. */
-  private String next(Shape in, Shape out) {
-    floats = Math.max(floats, in.size() + out.size());
-    values = values.equals("ram") ? "ram + SIZE - " + out.size() : "ram";
-    return values;
-  }
-
   private void call(String function, Object... arguments) {
     calls.append(
         Stream.of(arguments)
@@ -308,15 +361,21 @@ public final class CFile {
             .collect(joining(", ", "  " + function + "(", ");\n")));
   }
 
-  /** Adds a constant, and returns its name. */
+  /** Adds a constant, and returns its name. C has no empty arrays, so those are a null pointer. */
   private String array(String type, int bytes, int count, IntFunction<Object> element) {
-    String name = "cp_" + ++arrays;
+    if (count == 0) {
+      return NONE;
+    }
+    String name = "cp_" + (constants.size() + 1);
     constantBytes += (long) bytes * count;
-    constants.append("static const " + type + " " + name + "[] = {");
-    IntStream.range(0, count)
-        .forEach(
-            i -> constants.append(i % 16 == 0 ? "\n  " : "").append(element.apply(i)).append(','));
-    constants.append("\n};\n");
+    constants.add(
+        text -> {
+          text.append("static const " + type + " " + name + "[] = {");
+          for (int i = 0; i < count; i++) {
+            text.append(i % 16 == 0 ? "\n  " : "").append(element.apply(i)).append(',');
+          }
+          text.append("\n};\n");
+        });
     return name;
   }
 
@@ -337,9 +396,14 @@ public final class CFile {
   }
 
   private static String real(double value) {
-    checkArgument(
-        Float.isFinite((float) value), "The model has a parameter that is %s.", (float) value);
+    checkFinite((float) value);
     return (float) value + "f";
+  }
+
+  private static void checkFinite(float value) {
+    if (!Float.isFinite(value)) {
+      throw new IllegalArgumentException("The model has a parameter that is " + value + ".");
+    }
   }
 
   /** Names come from anybody. Escaped like this, they can end neither a string nor a comment. */

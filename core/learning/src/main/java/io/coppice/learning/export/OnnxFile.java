@@ -12,15 +12,21 @@ import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.BlendGraph;
 import io.coppice.learning.onnx.CalibrationGraph;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.PackedWeights;
+import io.coppice.learning.onnx.PackedWeights.Matrix;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.PreparationGraph;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
 import io.coppice.learning.onnx.proto.StringStringEntryProto;
+import io.coppice.learning.training.Blend;
+import io.coppice.pruning.Growth;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,9 +35,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Models as ONNX files: dense, with zeros for the pruned weights, in the format of ONNX 1.10.
- * Metadata properties tell where a model comes from and how its pixels are scaled
- * (docs/model-files.md).
+ * Models as ONNX files: {@linkplain PackedWeights packed} if the model is rounded, otherwise in
+ * float32 with zeros for the pruned weights. Metadata properties tell where a model comes from and
+ * how its pixels are scaled (docs/model-files.md).
  */
 public final class OnnxFile {
 
@@ -43,6 +49,8 @@ public final class OnnxFile {
   private static final String NETWORK = "coppice.network";
   private static final String OFFSETS = "coppice.logitOffsets";
   private static final String PRIVACY = "coppice.privacy";
+  private static final String PRECISION = "coppice.precision";
+  private static final String IMPORTED = "coppice.imported";
 
   /** ONNX 1.10. Older runtimes read it, too. */
   private static final int FORMAT_VERSION = 8;
@@ -52,8 +60,6 @@ public final class OnnxFile {
 
   /** Protocol Buffers must stay below 2 GiB. This leaves 1 MiB for the graph. */
   private static final long MAX_PARAMETER_BYTES = (1L << 31) - (1L << 20);
-
-  private static final int MANY_ZEROS_PERCENT = 25;
 
   private OnnxFile() {}
 
@@ -88,23 +94,15 @@ public final class OnnxFile {
     return proto(model, coppiceVersion, false).getSerializedSize();
   }
 
-  /**
-   * Why the file is large, in sentences; empty unless it has many zeros.
-   *
-   * @param hasBudget whether the model's run had one, so that its user knows that way already
-   */
-  public static Optional<String> adviceOnSize(TrainedModel model, boolean hasBudget) {
-    return Optional.of(Math.round(100 * (1 - model.mask().density())))
-        .filter(percent -> percent >= MANY_ZEROS_PERCENT)
-        .map(
-            percent ->
-                percent
-                    + " % of its weights are pruned, but ONNX stores and multiplies them as zeros, so the file hardly shrinks."
-                    + (hasBudget ? "" : " For a small file, train with --max-size."));
-  }
-
-  private static ModelProto proto(TrainedModel model, String coppiceVersion, boolean isBare) {
-    checkSize(model.layout());
+  private static ModelProto proto(TrainedModel given, String coppiceVersion, boolean isBare) {
+    checkSize(given.layout());
+    boolean isPacked = given.precision() != Precision.FLOAT32;
+    // Packing takes each 0 for a pruned weight.
+    TrainedModel model =
+        isPacked
+            ? given.with(
+                given.architecture(), given.mask(), Growth.marked(given.parameters(), given.mask()))
+            : given;
     ModelProto.Builder onnx =
         (model.architecture().onnx() == null ? own(model) : given(model))
             .setProducerName("coppice")
@@ -122,7 +120,31 @@ public final class OnnxFile {
     if (!isBare) {
       PreparationGraph.add(onnx, model.data(), model.architecture().width());
     }
+    if (isPacked) {
+      PackedWeights.pack(onnx, matrices(model), model.precision());
+    }
     return onnx.build();
+  }
+
+  private static Map<String, Matrix> matrices(TrainedModel model) {
+    Architecture network = model.architecture();
+    if (network.onnx() != null) {
+      return OnnxNetwork.of(network.onnx()).matrices();
+    }
+    Map<String, Matrix> matrices = new HashMap<>(matrices("", network));
+    if (model.blend().isPresent()) {
+      matrices.putAll(matrices(BlendGraph.NETWORK, Blend.architecture(network)));
+    }
+    return matrices;
+  }
+
+  private static Map<String, Matrix> matrices(String prefix, Architecture own) {
+    return own.layout().tensors().stream()
+        .filter(tensor -> tensor.shape().size() > 1)
+        .collect(
+            Collectors.toMap(
+                tensor -> prefix + tensor.name(),
+                tensor -> new Matrix(tensor.shape().getFirst(), false)));
   }
 
   /** Follows links, so that the files beside a model are found, and belong to the same one. */
@@ -159,11 +181,11 @@ public final class OnnxFile {
           about.get(RUN),
           Integer.parseInt(about.get(ROUND)),
           Integer.parseInt(about.get(MASK_VERSION)),
-          // The graph keeps the credit for pretrained weights.
+          // The graph keeps the user's names and axes, and the credit for pretrained weights.
           new Architecture(
               about.get(NETWORK),
               read.stack(),
-              about.containsKey(OnnxNetwork.SOURCE) ? read.onnx() : null),
+              about.containsKey(IMPORTED) || network.isPretrained() ? read.onnx() : null),
           Loss.valueOf(about.get(OnnxNetwork.LOSS)),
           // The last layer already gives numbers in their unit.
           data.target().map(t -> data.predicting(new Target(0, 1, t.unit()))).orElse(data),
@@ -174,7 +196,8 @@ public final class OnnxFile {
               .flatMap(list -> Stream.of(list.split(",")))
               .map(Double::valueOf)
               .toList(),
-          BlendGraph.read(file, read));
+          BlendGraph.read(file, read),
+          Precision.valueOf(about.getOrDefault(PRECISION, Precision.FLOAT32.name())));
     } catch (IllegalArgumentException e) {
       throw new DataFormatException(e, file + " has invalid metadata: " + e.getMessage());
     }
@@ -230,6 +253,10 @@ public final class OnnxFile {
     metadata.put(NETWORK, model.architecture().network());
     metadata.put(OnnxNetwork.LOSS, model.loss().name());
     metadata.put(PreparationGraph.METADATA, model.data().toJson().toString());
+    metadata.put(PRECISION, model.precision().name());
+    if (model.architecture().onnx() != null) {
+      metadata.put(IMPORTED, "true");
+    }
     if (!model.offsets().isEmpty()) {
       metadata.put(
           OFFSETS, model.offsets().stream().map(String::valueOf).collect(Collectors.joining(",")));

@@ -423,13 +423,7 @@ public final class Predictions {
     if (inputs.target().isPresent()) {
       return format("mean absolute error %s", Notation.plain(meanError(samples), 4));
     }
-    OptionalDouble auc =
-        inputs.classes() == 2
-            ? ClassMetrics.aucOf(
-                Arrays.stream(samples).filter(inputs::isKnown).toArray(),
-                i -> Math.log(values[i][1] / values[i][0]),
-                inputs::label)
-            : OptionalDouble.empty();
+    OptionalDouble auc = auc(samples);
     return (auc.isPresent() ? format("AUC %.4f, ", auc.getAsDouble()) : "")
         + format("accuracy %.4f", 1 - meanError(samples));
   }
@@ -437,5 +431,31 @@ public final class Predictions {
   /** Describes how good the answers to all labelled samples are, as {@link #score(int[])} does. */
   public String score() {
     return score(labelled());
+  }
+
+  private OptionalDouble auc(int[] samples) {
+    return inputs.classes() == 2
+        ? ClassMetrics.aucOf(
+            Arrays.stream(samples).filter(inputs::isKnown).toArray(),
+            i -> Math.log(values[i][1] / values[i][0]),
+            inputs::label)
+        : OptionalDouble.empty();
+  }
+
+  /**
+   * Returns how much worse these answers are than another model's on the same labelled samples. For
+   * classes, that is the larger loss of accuracy and AUC. For a number, it is the share by which
+   * the absolute or the squared error has grown, whichever is larger.
+   */
+  public double lossAgainst(Predictions other) {
+    int[] samples = labelled();
+    double excess = meanError(samples) - other.meanError(samples);
+    return inputs.target().isPresent()
+        ? Math.max(excess / other.meanError(samples), squaredError() / other.squaredError() - 1)
+        : Math.max(excess, other.auc(samples).orElse(0) - auc(samples).orElse(0));
+  }
+
+  private double squaredError() {
+    return Arrays.stream(labelled()).mapToDouble(i -> error(i) * error(i)).sum();
   }
 }

@@ -14,6 +14,7 @@ import io.coppice.data.image.Images;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.training.Blend;
 import io.coppice.learning.training.Predictor;
 import java.util.List;
@@ -32,6 +33,7 @@ import java.util.Optional;
  * @param offsets by how much class weights have raised each logit; empty without them. Answers and
  *     probabilities are corrected for them
  * @param blend a partner's own models, whose answers are averaged with the network's
+ * @param precision how its files store the weights; {@link RoundedModel} has rounded them to it
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TrainedModel(
@@ -45,7 +47,8 @@ public record TrainedModel(
     float[] parameters,
     String privacy,
     List<Double> offsets,
-    Optional<Blend> blend) {
+    Optional<Blend> blend,
+    Precision precision) {
 
   /**
    * @throws IllegalArgumentException if mask or parameters belong to another architecture
@@ -67,7 +70,7 @@ public record TrainedModel(
     blend.ifPresent(members -> members.checkFits(architecture));
   }
 
-  /** A network without a blend. */
+  /** An exact network without a blend. */
   public TrainedModel(
       String run,
       int round,
@@ -90,7 +93,8 @@ public record TrainedModel(
         parameters,
         privacy,
         offsets,
-        Optional.empty());
+        Optional.empty(),
+        Precision.FLOAT32);
   }
 
   /** Returns this model with another network, such as a compact one. */
@@ -106,7 +110,8 @@ public record TrainedModel(
         otherParameters,
         privacy,
         offsets,
-        blend);
+        blend,
+        precision);
   }
 
   /** Computes the model, for batches of so many samples. */
@@ -141,10 +146,21 @@ public record TrainedModel(
         "This model is adapted to one partner's data. It can reveal these data, and the run's"
             + " proof does not cover it.";
     return new TrainedModel(
-        run, round, maskVersion, architecture, loss, data, mask, own, warning, offsets);
+        run,
+        round,
+        maskVersion,
+        architecture,
+        loss,
+        data,
+        mask,
+        own,
+        warning,
+        offsets,
+        Optional.empty(),
+        precision);
   }
 
-  /** Returns the model in a blend with a partner's own ones. */
+  /** Returns the model in a blend with a partner's own ones, which get its precision. */
   public TrainedModel blended(Blend members) {
     String warning =
         "This model is blended with models of one partner's rows. Noise does not protect these rows:"
@@ -160,11 +176,24 @@ public record TrainedModel(
         parameters,
         warning,
         offsets,
-        Optional.of(members));
+        Optional.of(RoundedModel.of(members, architecture, precision)),
+        precision);
   }
 
   public ParameterLayout layout() {
     return mask.layout();
+  }
+
+  /** The multiplications with active weights in one answer. Trees only compare and add. */
+  public long multiplications() {
+    long sum = architecture.stack().multiplications();
+    int[] positions = architecture.stack().outputPositions();
+    for (int layer = 0; layer < positions.length; layer++) {
+      sum -= (long) positions[layer] * (layout().prunable().get(layer).size() - mask.kept(layer));
+    }
+    return blend.flatMap(Blend::network).isEmpty()
+        ? sum
+        : sum + Blend.architecture(architecture).stack().multiplications();
   }
 
   /** Who made the pretrained weights that the model began with; empty if nobody is named. */
@@ -204,6 +233,8 @@ public record TrainedModel(
         mask,
         scaled,
         privacy,
-        offsets);
+        offsets,
+        Optional.empty(),
+        precision);
   }
 }

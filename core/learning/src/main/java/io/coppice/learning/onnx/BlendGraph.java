@@ -43,7 +43,9 @@ public final class BlendGraph extends GraphPart {
   private static final String INPUTS = PREFIX + "trees/inputs";
   private static final String THRESHOLDS = PREFIX + "trees/thresholds";
   private static final String LEAVES = PREFIX + "trees/leaves";
-  private static final String NETWORK = PREFIX + "network/";
+
+  /** The prefix of the tensors of the partner's own network. */
+  public static final String NETWORK = PREFIX + "network/";
 
   private final Architecture network;
   private final String rows;

@@ -38,7 +38,7 @@ record Graph(
     List<Node> nodes) {
 
   /** No real network comes close. */
-  private static final int MAX_NODES = 10_000;
+  static final int MAX_NODES = 10_000;
 
   static Graph of(ModelProto model) {
     GraphProto graph = model.getGraph();

@@ -247,6 +247,9 @@ public final class OnnxNetwork {
       List<Long> resized = new ArrayList<>(dims.get(origin.initializer()));
       List<Integer> before = stack.layout().tensors().get(t).shape();
       List<Integer> after = smaller.tensors().get(t).shape();
+      if (before.equals(after)) {
+        continue;
+      }
       if (before.size() == 1) {
         int axis = resized.indexOf((long) before.getFirst());
         resized.set(axis, (long) after.getFirst());
@@ -355,6 +358,7 @@ public final class OnnxNetwork {
    */
   public float[] parameters() {
     origins.forEach(origin -> Tensor.floatCount(graph.constants().get(origin.initializer())));
+    OnnxSource.checkMemory(stack.layout().size());
     float[] parameters = new float[stack.layout().size()];
     for (int t = 0; t < origins.size(); t++) {
       ParameterTensor tensor = stack.layout().tensors().get(t);
@@ -393,6 +397,25 @@ public final class OnnxNetwork {
       tensors.put(origins.get(t).initializer(), values);
     }
     return tensors;
+  }
+
+  /** The weights of the convolutions and linear layers, by the names of their initialisers. */
+  public Map<String, PackedWeights.Matrix> matrices() {
+    Map<String, PackedWeights.Matrix> matrices = new HashMap<>();
+    for (int t = 0; t < origins.size(); t++) {
+      List<Integer> shape = stack.layout().tensors().get(t).shape();
+      Tensor.Origin origin = origins.get(t);
+      if (shape.size() > 1) {
+        matrices.put(
+            origin.initializer(), new PackedWeights.Matrix(shape.getFirst(), origin.transposed()));
+      }
+    }
+    return matrices;
+  }
+
+  /** Whether this is a pretrained network for photos, to which Coppice has added a head. */
+  public boolean isPretrained() {
+    return metadata.containsKey(SOURCE) || metadata.containsKey(Backbone.HEAD);
   }
 
   /** Index in the file of a value of a matrix. */

@@ -1,5 +1,7 @@
 package io.coppice.learning.onnx;
 
+import static io.coppice.common.Preconditions.checkArgument;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -29,10 +31,13 @@ final class OnnxSource {
   /** The limit of Protocol Buffers. */
   private static final long MAX_BYTES = Integer.MAX_VALUE;
 
+  /** Reading a network and predicting with it hold about so many copies of its weights. */
+  private static final int COPIES = 6;
+
   private OnnxSource() {}
 
   /**
-   * Reads a model with its weights, also those in a second file.
+   * Reads a model with its weights, also packed ones and those in a second file.
    *
    * @throws DataFormatException if it cannot be read, or is not a model
    */
@@ -48,12 +53,32 @@ final class OnnxSource {
       if (!model.hasGraph()) {
         throw new DataFormatException(file + " is not an ONNX model: it has no graph.");
       }
-      return withExternalData(model, file);
+      return unpacked(withExternalData(model, file), file);
     } catch (InvalidProtocolBufferException e) {
       throw new DataFormatException(e, file + " is not an ONNX model, or it is truncated.");
     } catch (IOException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     }
+  }
+
+  private static ModelProto unpacked(ModelProto model, Path file) {
+    try {
+      return PackedWeights.unpack(model);
+    } catch (IllegalArgumentException e) {
+      throw new DataFormatException(e, file + ": " + e.getMessage());
+    } catch (ArithmeticException e) {
+      throw new DataFormatException(e, file + ": the network is too large.");
+    }
+  }
+
+  /** A small file can stand for many weights, so this check comes before they are allocated. */
+  static void checkMemory(long weights) {
+    long most = Math.min(MAX_BYTES, Runtime.getRuntime().maxMemory() / COPIES) / Float.BYTES;
+    checkArgument(
+        weights <= most,
+        "The network has %,d weights, but Java's memory holds only %,d.",
+        weights,
+        most);
   }
 
   private static void checkSize(Path file, long bytes) {

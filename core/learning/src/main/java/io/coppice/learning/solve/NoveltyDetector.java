@@ -33,6 +33,9 @@ import java.util.stream.Stream;
 public record NoveltyDetector(
     double head, double images, double limit, float[][] whitening, float[][] means) {
 
+  /** The head does not read a feature whose weights are at most this large. */
+  public static final double UNUSED_WEIGHT = 1e-5;
+
   /** This share of the known photos is within the limit. */
   private static final double KNOWN = 0.95;
 
@@ -92,8 +95,16 @@ public record NoveltyDetector(
         .filter(
             i ->
                 IntStream.range(0, classes)
-                    .anyMatch(c -> Math.abs(parameters[weight.offset() + c * features + i]) > 1e-5))
+                    .anyMatch(
+                        c ->
+                            Math.abs(parameters[weight.offset() + c * features + i])
+                                > UNUSED_WEIGHT))
         .toArray();
+  }
+
+  /** Returns this detector for the same network with its weights in another precision. */
+  public NoveltyDetector forRounded(LayerStack stack, float[] parameters) {
+    return new NoveltyDetector(head(stack, parameters), images, limit, whitening, means);
   }
 
   /** Whether these are the means and the covariance of this network's features. */

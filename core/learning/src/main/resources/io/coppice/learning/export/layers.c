@@ -23,31 +23,58 @@ static void cp_prepare(const float *in, float *y, int count, int plane, const cp
   }
 }
 
-/* Each output reads `depth` channels: all of them, or only its own. */
-static void cp_convolve(const float *x, float *y, const cp_window *w, int depth, const cp_weight *k) {
-  int area = w->rows.size * w->columns.size, plane = w->in.rows * w->in.columns;
-  for (int o = 0; o < w->out.channels; o++, k += depth * area, x += depth < w->in.channels ? plane : 0)
-    for (int r = 0; r < w->out.rows; r++)
-      for (int c = 0; c < w->out.columns; c++) {
-        float sum = 0;
-        for (int a = 0; a < w->rows.size; a++) {
-          int row = r * w->rows.stride + a * w->rows.dilation - w->rows.padding;
-          if (row < 0 || row >= w->in.rows) continue;
-          for (int b = 0; b < w->columns.size; b++) {
-            int column = c * w->columns.stride + b * w->columns.dilation - w->columns.padding;
-            if (column < 0 || column >= w->in.columns) continue;
-            for (int n = 0; n < depth; n++)
-              sum += k[n * area + a * w->columns.size + b] * x[n * plane + row * w->in.columns + column];
-          }
-        }
-        *y++ = sum;
-      }
+/* Adds `weight` times every `step`-th x to y. */
+static void cp_add(const float *x, float *y, int count, int step, float weight) {
+  for (; step == 1 && count >= 4; count -= 4, x += 4, y += 4)
+    y[0] += weight * x[0], y[1] += weight * x[1], y[2] += weight * x[2], y[3] += weight * x[3];
+  for (int i = 0; i < count; i++) y[i] += weight * x[i * step];
 }
 
-static void cp_linear(const float *x, float *y, int inputs, int outputs, const cp_weight *k) {
+/* Finds the outputs for which a tap of the kernel lies inside the input: from *first to before *end.
+ * Returns the input that the first one reads. */
+static int cp_span(const cp_axis *axis, int tap, int inputs, int outputs, int *first, int *end) {
+  int shift = tap * axis->dilation - axis->padding;
+  for (*first = 0; *first * axis->stride + shift < 0;) ++*first;
+  for (*end = outputs; (*end - 1) * axis->stride + shift >= inputs;) --*end;
+  return *first * axis->stride + shift;
+}
+
+/* Each output reads `depth` channels: all of them, or only its own. With `bits`, k has only the weights whose bit is set.
+ * A weight is applied at all places at once, so a pruned one costs a single test. */
+static void cp_convolve(const float *x, float *y, const cp_window *w, int depth, const cp_weight *k, const unsigned char *bits) {
+  int width = w->in.columns, plane = w->in.rows * width, size = w->out.rows * w->out.columns;
+  unsigned at = 0;
+  for (int o = 0; o < w->out.channels; o++, y += size, x += depth < w->in.channels ? plane : 0) {
+    for (int i = 0; i < size; i++) y[i] = 0;
+    for (int n = 0; n < depth; n++)
+      for (int a = 0; a < w->rows.size; a++)
+        for (int b = 0; b < w->columns.size; b++, at++) {
+          float weight = !bits || (bits[at / 8] >> at % 8 & 1) ? *k++ : 0;
+          if (weight == 0) continue;
+          int top, bottom, left, right;
+          int row = cp_span(&w->rows, a, w->in.rows, w->out.rows, &top, &bottom);
+          int column = cp_span(&w->columns, b, width, w->out.columns, &left, &right);
+          /* Whole rows without gaps count as one long row. */
+          int whole = right - left == width && width == w->out.columns && w->rows.stride * w->columns.stride == 1;
+          for (int rows = whole ? bottom - top : 1; top < bottom && left < right; top += rows, row += w->rows.stride)
+            cp_add(x + n * plane + row * width + column, y + top * w->out.columns + left,
+                   rows * (right - left), w->columns.stride, weight);
+        }
+  }
+}
+
+/* With `bits`, k has only the weights whose bit is set. */
+static void cp_linear(const float *x, float *y, int inputs, int outputs, const cp_weight *k, const unsigned char *bits) {
+  unsigned unread = 1; /* the rest of a byte, below a 1 that marks its end */
   while (outputs--) {
     float sum = 0;
-    for (int i = 0; i < inputs; i++) sum += *k++ * x[i];
+    if (!bits)
+      for (int i = 0; i < inputs; i++) sum += *k++ * x[i];
+    else
+      for (int i = 0; i < inputs; i++, unread >>= 1) {
+        if (unread == 1) unread = 256u | *bits++;
+        if (unread & 1) sum += *k++ * x[i];
+      }
     *y++ = sum;
   }
 }
@@ -87,8 +114,9 @@ static void cp_rectify(float *x, int count, float slope, float low, float high) 
   }
 }
 
+/* Rearranges values, or copies them if there are no sources. */
 static void cp_move(const float *x, float *y, int count, const int *sources) {
-  for (int i = 0; i < count; i++) y[i] = sources[i] < 0 ? 0 : x[sources[i]];
+  for (int i = 0; i < count; i++) y[i] = !sources ? x[i] : sources[i] < 0 ? 0 : x[sources[i]];
 }
 
 /* Corrects the logits for class weights, and returns the most probable class. */

@@ -173,8 +173,7 @@ class BlenderTest {
     }
     assertThat(OnnxFile.read(again).privacy()).contains("Noise does not protect these rows");
     assertThatThrownBy(() -> OnnxNetwork.read(again)).hasMessageContaining("use the common.onnx");
-    assertThatThrownBy(() -> new CFile(model, false))
-        .hasMessageContaining("export the common.onnx");
+    assertThatThrownBy(() -> new CFile(model)).hasMessageContaining("export the common.onnx");
   }
 
   /** Trees approximate a slanted plane only in steps. */

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
@@ -19,6 +21,8 @@ import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.engine.nn.TestNetworks;
+import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.training.Predictor;
 import io.coppice.testing.Repository;
 import java.io.File;
@@ -30,6 +34,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +42,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compiles models, runs them, and compares their outputs with the engine's. */
@@ -75,14 +81,14 @@ class CFileTest {
   private boolean onCortex;
 
   @ParameterizedTest
-  @CsvSource({"lenet5, false", "lenet5, true", "dscnn, true", "conv4, false"})
-  void computesWhatTheEngineComputes(String network, boolean int8) throws Exception {
-    compare(CompactModel.of(TestModels.of(TestNetworks.of(network, 1, 28, 28, 10), 3)), int8);
+  @CsvSource({"lenet5, FLOAT32", "lenet5, INT8", "dscnn, INT8", "conv4, FLOAT32"})
+  void computesWhatTheEngineComputes(String network, Precision precision) throws Exception {
+    compare(CompactModel.of(TestModels.of(TestNetworks.of(network, 1, 28, 28, 10), 3)), precision);
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void knowsTheLayersOfImportedNetworks(boolean int8) throws Exception {
+  @EnumSource(Precision.class)
+  void knowsTheLayersOfImportedNetworks(Precision precision) throws Exception {
     Axis uneven = new Axis(3, 2, 1, 2, 1);
     Axis dilated = new Axis(2, 1, 1, 0, 2);
     compare(
@@ -103,21 +109,48 @@ class CFileTest {
             new LayerSpec.Flatten(),
             new LayerSpec.Linear("c", 1, KaimingUniform.DEFAULT),
             new LayerSpec.BinaryLogits()),
-        int8);
+        precision);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"resnet8", "keyword_dscnn", "mobilenetv2_small"})
+  void importedNetworksRunOnTheBoard(String name) throws Exception {
+    onCortex = true;
+    Path file = Path.of("src/test/resources/onnx", name + ".onnx");
+    compare(TestModels.of(OnnxNetwork.read(file).architecture(), 3), Precision.INT8);
+  }
+
+  /** A layer that works in place, or a nested block, must not overwrite what a shortcut needs. */
+  @Test
+  void residualBlocksKeepTheirInput() throws Exception {
+    BiFunction<String, Integer, LayerSpec> conv =
+        (name, outputs) -> new LayerSpec.Convolution(name, outputs, 3, 1, KaimingUniform.DEFAULT);
+    LayerSpec relu = new LayerSpec.Relu();
+    compare(
+        model(
+            new Shape(2, 5, 4),
+            conv.apply("first", 3),
+            new LayerSpec.Residual(
+                List.of(relu, conv.apply("wide", 9), conv.apply("back", 3)), List.of()),
+            new LayerSpec.Residual(List.of(), List.of(relu)),
+            new LayerSpec.Residual(
+                List.of(
+                    new LayerSpec.Residual(List.of(conv.apply("inner", 3)), List.of(relu)),
+                    conv.apply("body", 6)),
+                List.of(conv.apply("short", 6), new LayerSpec.Residual(List.of(relu), List.of()))),
+            new LayerSpec.Flatten(),
+            new LayerSpec.Linear("last", 4, KaimingUniform.DEFAULT)),
+        Precision.INT8);
   }
 
   @Test
-  void roundingChangesEachWeightByLessThanHalfAStep() {
-    TrainedModel model = TestModels.of(new Architecture("logistic", 1, 8, 8, 3), 3);
-    float[] exact = new CFile(model, false).model().parameters();
-    float[] rounded = new CFile(model, true).model().parameters();
-    assertThat(rounded).isNotEqualTo(exact);
-    for (int i = 0; i < 3 * 64; i++) {
-      int row = i / 64 * 64;
-      double largest =
-          IntStream.range(row, row + 64).mapToDouble(j -> Math.abs(exact[j])).max().orElseThrow();
-      assertThat(rounded[i]).isCloseTo(exact[i], within((float) largest / 253));
-    }
+  void prunedWeightsTakeOneBitOfFlash() {
+    TrainedModel model = TestModels.of(new Architecture("logistic", 1, 20, 20, 10), 3);
+    Mask tenth = RandomMask.of(model.layout(), 0.1, 1);
+    TrainedModel sparse = model.with(model.architecture(), tenth, model.parameters());
+
+    assertThat(new CFile(RoundedModel.of(sparse, Precision.INT8)).constantBytes())
+        .isBetween(400L + 4000 / 8, 1100L);
   }
 
   @Test
@@ -126,7 +159,7 @@ class CFileTest {
         DataSpec.ofClasses(List.of("\"Größe\" */ \\", "??/ %s 7"))
             .scaledBy(new PixelScaling(List.of(0.5, 1.0), List.of(0.25, -1.0)));
     TrainedModel model = with(data, new Architecture("logistic", 2, 1, 2, 2));
-    compare(model, false, new float[] {0, 1, 0.25f, 1}, new float[] {-2, 2, 0.75f, 0});
+    compare(model, Precision.FLOAT32, new float[] {0, 1, 0.25f, 1}, new float[] {-2, 2, 0.75f, 0});
   }
 
   @Test
@@ -140,7 +173,7 @@ class CFileTest {
             .predicting(new Target(120, 15, "mmHg"));
     compare(
         with(data, new Architecture("logistic", 4, 1, 4, 1)),
-        false,
+        Precision.INT8,
         new float[] {1, 0, -1, Float.NaN, 40, Float.NaN, 50, 55},
         new float[] {0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1, 1, -1, 2, 0, 0.5f});
   }
@@ -149,7 +182,7 @@ class CFileTest {
   @ValueSource(doubles = {-20, 20})
   void answerAndLogitsAreCorrectedForClassWeights(double offset) throws Exception {
     TrainedModel model = TestModels.of(new Architecture("logistic", 4, 1, 1, 2), 3);
-    compare(TestModels.weighted(model, model.loss(), List.of(1.0, offset)), false);
+    compare(TestModels.weighted(model, model.loss(), List.of(1.0, offset)), Precision.FLOAT32);
   }
 
   @Test
@@ -165,17 +198,15 @@ class CFileTest {
             DataSpec.ofTable(Optional.empty(), List.of("a", "b"), columns),
             new Architecture("tabular", 5, 1, 1, 2));
 
-    compare(model, false, new float[] {25, 0}, new float[] {-1, -0.5f, 0, 1, 0});
-    compare(model, false, new float[] {1e30f, -1}, new float[] {0.5f, 1.5f, 0, 0, 1});
-    compare(model, false, new float[] {Float.NaN, 0}, new float[] {0, 0, 1, 1, 0});
+    compare(model, Precision.FLOAT32, new float[] {25, 0}, new float[] {-1, -0.5f, 0, 1, 0});
+    compare(model, Precision.FLOAT32, new float[] {1e30f, -1}, new float[] {0.5f, 1.5f, 0, 0, 1});
+    compare(model, Precision.FLOAT32, new float[] {Float.NaN, 0}, new float[] {0, 0, 1, 1, 0});
   }
 
   @Test
   void refusesUnknownLayersByName() {
     Shape four = new Shape(4, 1, 1);
-    assertRefused(
-        TestModels.of(new Architecture("resnet18", 1, 8, 8, 2), 1),
-        "Network resnet18 has Residual blocks");
+    assertRefused(model(four, new LayerSpec.Gated(List.of(), List.of())), "has Gated blocks");
     assertRefused(model(four, new LayerSpec.LayerNorm("norm1", 1e-5)), "has LayerNorm (norm1)");
     assertRefused(
         model(four, new LayerSpec.Activation(ActivationFunction.GELU)), "has the activation GELU");
@@ -191,17 +222,18 @@ class CFileTest {
 
   @Tag("slow")
   @ParameterizedTest
-  @CsvSource({"lenet5, false", "lenet5, true", "dscnn, true"})
-  void runsOnACortexM4WithoutAnyLibrary(String network, boolean int8) throws Exception {
+  @CsvSource({"lenet5, FLOAT32", "lenet5, INT8", "dscnn, INT8"})
+  void runsOnACortexM4WithoutAnyLibrary(String network, Precision precision) throws Exception {
     onCortex = true;
     TrainedModel model = CompactModel.of(TestModels.of(TestNetworks.of(network, 1, 28, 28, 10), 3));
-    compare(model, int8);
+    compare(model, precision);
 
     run(CORTEX_M4 + " -c net.c");
     String[] sizes = run("arm-none-eabi-size net.o").getLast().strip().split("\\s+", -1);
-    CFile file = new CFile(model, int8);
+    CFile file = new CFile(RoundedModel.of(model, precision));
     assertThat(Long.parseLong(sizes[0]) - file.constantBytes()).as("code").isBetween(500L, 2000L);
-    assertThat(Long.parseLong(sizes[1]) + Long.parseLong(sizes[2])).isEqualTo(file.ramBytes());
+    assertThat(Long.parseLong(sizes[1]) + Long.parseLong(sizes[2]))
+        .isEqualTo(file.ramBytes() - Float.BYTES * (28 * 28 + 10));
 
     Files.writeString(directory.resolve("net.c"), file.text("digits"));
     Files.copy(BOARD.resolve("main.c"), directory.resolve("example.c"));
@@ -209,8 +241,9 @@ class CFileTest {
   }
 
   private static void assertRefused(TrainedModel model, String words) {
-    for (boolean int8 : List.of(false, true)) {
-      assertThatThrownBy(() -> new CFile(model, int8)).hasMessageContaining(words);
+    for (Precision precision : Precision.values()) {
+      assertThatThrownBy(() -> new CFile(RoundedModel.of(model, precision)))
+          .hasMessageContaining(words);
     }
   }
 
@@ -224,21 +257,21 @@ class CFileTest {
         "run", 1, 1, architecture, m.loss(), data, m.mask(), m.parameters(), "", List.of());
   }
 
-  private void compare(TrainedModel model, boolean int8) throws Exception {
+  private void compare(TrainedModel model, Precision precision) throws Exception {
     Random random = new Random(1);
     float[] pixels = new float[model.architecture().stack().input().size()];
     IntStream.range(0, pixels.length).forEach(i -> pixels[i] = random.nextFloat());
-    compare(model, int8, pixels, pixels);
+    compare(model, precision, pixels, pixels);
   }
 
   /**
    * @param raw what the C function gets
    * @param prepared what the network must get from it
    */
-  private void compare(TrainedModel given, boolean int8, float[] raw, float[] prepared)
+  private void compare(TrainedModel given, Precision precision, float[] raw, float[] prepared)
       throws Exception {
-    CFile file = new CFile(given, int8);
-    TrainedModel model = int8 ? file.model() : given;
+    TrainedModel model = RoundedModel.of(given, precision);
+    CFile file = new CFile(model);
     List<String> classes = model.data().classes();
     int outputs = model.architecture().classes();
     Files.writeString(directory.resolve("net.c"), file.text("net"));

@@ -14,8 +14,11 @@ import io.coppice.data.DataSpec;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.KaimingUniform;
+import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
+import io.coppice.engine.nn.Shape;
 import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.pruning.Growth;
@@ -39,6 +42,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Masked networks and their compact files compute the same. */
@@ -181,6 +185,34 @@ class CompactModelTest {
         .containsExactly(5, 16, 119, 83, 10);
   }
 
+  @ParameterizedTest
+  @CsvSource({"1, 2, 0", "2, 1, 0", "1, 0, 2", "2, 0, 1", "0, 2, 1"})
+  void cutsChannelsBeforeATranspose(int first, int second, int third) {
+    LayerStack stack =
+        new LayerStack(
+            new Shape(2, 3, 4),
+            List.of(
+                new LayerSpec.Convolution("conv", 5, 3, 1, KaimingUniform.DEFAULT),
+                new LayerSpec.Transpose(first, second, third),
+                new LayerSpec.Relu(),
+                new LayerSpec.Flatten(),
+                new LayerSpec.Linear("fc", 3, KaimingUniform.DEFAULT)));
+    Units units = Units.of(stack);
+    BitSet active = units.all();
+    active.clear(units.rows("conv")[1]);
+    TrainedModel any = TestModels.of(new Architecture("own", stack, null), 1);
+    TrainedModel model =
+        any.with(
+            any.architecture(),
+            new UnitMasks(units, stack.layout()).mask(active),
+            any.parameters());
+
+    TrainedModel compact = CompactModel.of(model);
+
+    assertThat(compact.architecture().stack().output(0).channels()).isEqualTo(4);
+    assertThat(distance(logits(compact), logits(model))).isLessThan(1e-5);
+  }
+
   private static float[] sample(LayerStack stack) {
     float[] sample = new float[stack.input().size()];
     Random random = new Random(3);
@@ -190,7 +222,7 @@ class CompactModelTest {
     return sample;
   }
 
-  private static float[] logits(TrainedModel model) {
+  static float[] logits(TrainedModel model) {
     LayerStack stack = model.architecture().stack();
     float[] logits = new float[stack.output().size()];
     try (Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT)) {
@@ -200,7 +232,7 @@ class CompactModelTest {
     return logits;
   }
 
-  private static float[] results(Path file, LayerStack stack) throws Exception {
+  static float[] results(Path file, LayerStack stack) throws Exception {
     try (OrtSession session = RUNTIME.createSession(file.toString())) {
       String input = session.getInputNames().iterator().next();
       TensorInfo info = (TensorInfo) session.getInputInfo().get(input).getInfo();
@@ -218,7 +250,7 @@ class CompactModelTest {
   }
 
   /** The largest difference relative to the largest expected value. */
-  private static double distance(float[] actual, float[] expected) {
+  static double distance(float[] actual, float[] expected) {
     assertThat(actual).hasSameSizeAs(expected);
     double distance = 0;
     double largest = 0;

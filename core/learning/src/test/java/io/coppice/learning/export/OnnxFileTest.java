@@ -12,7 +12,6 @@ import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.common.model.RandomMask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -65,16 +64,6 @@ class OnnxFileTest {
     Path file = temporary.resolve("model.onnx");
     OnnxFile.write(model, "1.2.3", file);
     return file;
-  }
-
-  @Test
-  void onlyARunWithoutABudgetIsAdvisedToSetOne() {
-    TrainedModel dense = TestModels.of(TestNetworks.of("mlp", 2, 9, 5, 3), 3);
-    Mask mask = RandomMask.of(dense.layout(), 0.2, 1);
-    TrainedModel sparse = dense.with(dense.architecture(), mask, dense.parameters());
-
-    assertThat(OnnxFile.adviceOnSize(sparse, false).orElseThrow()).contains("--max-size");
-    assertThat(OnnxFile.adviceOnSize(sparse, true).orElseThrow()).endsWith("hardly shrinks.");
   }
 
   /** The sizes are not square. They leave over rows and columns when a network halves them. */
@@ -236,7 +225,8 @@ class OnnxFileTest {
           .containsEntry("coppice.network", "mlp")
           .containsEntry("coppice.loss", "SOFTMAX_CROSS_ENTROPY")
           .containsKey("coppice.data")
-          .hasSize(8);
+          .containsEntry("coppice.precision", "FLOAT32")
+          .hasSize(9);
     }
   }
 

@@ -119,7 +119,7 @@ class BackboneTest {
             List.of()),
         "1",
         file);
-    assertThat(new CFile(CompactModel.of(OnnxFile.read(file)), true).text("m"))
+    assertThat(new CFile(CompactModel.of(OnnxFile.read(file))).text("m"))
         .contains("Google", "Apache-2.0");
   }
 }

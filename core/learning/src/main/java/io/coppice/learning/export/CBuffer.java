@@ -1,0 +1,68 @@
+package io.coppice.learning.export;
+
+/**
+ * Places the values of all layers in the one buffer of a {@link CFile}. A layer reads from one side
+ * of the buffer, and writes to the other. Values that a residual block needs later are held at
+ * their side, like on a stack. All sizes are in floats.
+ */
+final class CBuffer {
+
+  /**
+   * The place of a layer's values. Its text is their address in C.
+   *
+   * @param offset the distance from its side of the buffer
+   */
+  record Slot(boolean isAtEnd, long offset, int size) {
+    private int side() {
+      return isAtEnd ? 1 : 0;
+    }
+
+    @Override
+    public String toString() {
+      return isAtEnd ? "ram + SIZE - " + (offset + size) : "ram + " + offset;
+    }
+  }
+
+  /** What is held at the start of the buffer, and at its end. */
+  private final long[] held = new long[2];
+
+  private Slot current;
+  private long peak;
+
+  CBuffer(int inputSize) {
+    current = new Slot(false, 0, inputSize);
+    peak = inputSize;
+  }
+
+  Slot current() {
+    return current;
+  }
+
+  /** Whether the current values must not be overwritten. */
+  boolean isHeld() {
+    return current.offset < held[current.side()];
+  }
+
+  /** Places the output of a layer that reads the current values, and makes it current. */
+  Slot next(int size) {
+    Slot input = current;
+    current = new Slot(!input.isAtEnd, held[1 - input.side()], size);
+    peak = Math.max(peak, input.offset + input.size + current.offset + size);
+    return current;
+  }
+
+  void hold(Slot slot) {
+    held[slot.side()] = slot.offset + slot.size;
+  }
+
+  /** Releases the values that were held last at their side, and makes them current. */
+  void resume(Slot slot) {
+    held[slot.side()] = slot.offset;
+    current = slot;
+  }
+
+  /** The size that the buffer needs. */
+  long peak() {
+    return peak;
+  }
+}

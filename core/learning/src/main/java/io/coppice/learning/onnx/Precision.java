@@ -1,0 +1,24 @@
+package io.coppice.learning.onnx;
+
+/** How a file stores the weights of convolutions and linear layers. All else is float32. */
+public enum Precision {
+  INT8(1),
+  INT16(2),
+  FLOAT32(4);
+
+  private final int bytes;
+
+  Precision(int bytes) {
+    this.bytes = bytes;
+  }
+
+  /** The bytes of one weight. */
+  public int bytes() {
+    return bytes;
+  }
+
+  /** The bits of one weight. */
+  public int bits() {
+    return Byte.SIZE * bytes;
+  }
+}

@@ -1,0 +1,77 @@
+package io.coppice.learning.onnx;
+
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.stream.IntStream;
+
+/**
+ * A weight matrix as whole numbers, with one scale for each output channel or neuron (symmetric
+ * per-channel quantisation).
+ *
+ * @param levels [outputs, inputs], row-major. A weight is its level times the scale of its row
+ * @param scales [outputs], all positive
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record QuantisedWeights(short[] levels, float[] scales) {
+
+  /** An active weight of level 0 gets this level, because a weight of 0 counts as pruned. */
+  private static final float NEARLY_ZERO = 0x1p-24f;
+
+  /** A weight may be rounded the other way if it is so many steps from the nearest level. */
+  private static final double CLOSE_CALL = 0.2;
+
+  /** Keeps all weights above the subnormal numbers, with which processors are slow. */
+  private static final float MIN_SCALE = 0x1p-80f;
+
+  /**
+   * Rounds each weight by less than one step. Zeros stay zeros, and weights that were rounded
+   * before keep their levels.
+   *
+   * @param weights [rows, inputs], row-major and finite
+   * @param precision 8 or 16 bits
+   */
+  public static QuantisedWeights of(float[] weights, int rows, Precision precision) {
+    int highest = (1 << (precision.bits() - 1)) - 1;
+    short[] levels = new short[weights.length];
+    float[] scales = new float[rows];
+    double[] errors = new double[weights.length / rows];
+    for (int row = 0; row < rows; row++) {
+      int first = row * errors.length;
+      scales[row] = MIN_SCALE;
+      for (int i = 0; i < errors.length; i++) {
+        scales[row] = Math.max(scales[row], Math.abs(weights[first + i]) / highest);
+      }
+      for (int i = 0; i < errors.length; i++) {
+        double exact = (double) weights[first + i] / scales[row];
+        levels[first + i] = (short) Math.round(exact);
+        errors[i] = exact - levels[first + i];
+      }
+      cancel(errors, levels, first);
+    }
+    return new QuantisedWeights(levels, scales);
+  }
+
+  /**
+   * Rounds the closest calls of a row the other way, until its errors cancel. Inputs are positive
+   * after a ReLU, so the sum of the errors would shift the output (Guo et al., "SQuant", 2022).
+   */
+  private static void cancel(double[] errors, short[] levels, int first) {
+    long excess = Math.round(Arrays.stream(errors).sum());
+    int step = Long.signum(excess);
+    IntStream.range(0, errors.length)
+        .filter(i -> step * errors[i] > CLOSE_CALL)
+        .boxed()
+        .sorted(Comparator.comparingDouble(i -> -step * errors[i]))
+        .limit(Math.abs(excess))
+        .forEach(i -> levels[first + i] = (short) (levels[first + i] + step));
+  }
+
+  /** Returns the value of an active weight by its index in {@link #levels}. It is never 0. */
+  public float weight(int index) {
+    return weight(levels[index], scales[index / (levels.length / scales.length)]);
+  }
+
+  static float weight(int level, float scale) {
+    return (level == 0 ? NEARLY_ZERO : level) * scale;
+  }
+}

@@ -1,0 +1,184 @@
+package io.coppice.learning.export;
+
+import static io.coppice.learning.export.CompactModelTest.distance;
+import static io.coppice.learning.export.CompactModelTest.logits;
+import static io.coppice.learning.export.CompactModelTest.results;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
+
+import com.google.protobuf.ByteString;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.onnx.Precision;
+import io.coppice.learning.onnx.QuantisedWeights;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.onnx.proto.TensorProto;
+import io.coppice.learning.solve.NoveltyDetector;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.assertj.core.api.AbstractThrowableAssert;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Packed files are small, and mean the same to Coppice and to ONNX Runtime. */
+class PackedFileTest {
+
+  private static final Architecture LENET = new Architecture("lenet5", 1, 28, 28, 10);
+
+  @TempDir private Path directory;
+
+  private Path write(TrainedModel model) throws IOException {
+    Path file = Files.createTempFile(directory, "model", ".onnx");
+    OnnxFile.write(model, "1", file);
+    return file;
+  }
+
+  private static TrainedModel lenet(double density, Precision precision) {
+    TrainedModel model = TestModels.of(LENET, 3);
+    return RoundedModel.of(
+        model.with(LENET, RandomMask.of(model.layout(), density, 1), model.parameters()),
+        precision);
+  }
+
+  static Stream<Architecture> networks() throws IOException {
+    return CompactModelTest.networks().filter(network -> network.layout().size() < 1_000_000);
+  }
+
+  @ParameterizedTest
+  @MethodSource("networks")
+  @Tag("slow")
+  void everyReaderComputesTheRoundedModel(Architecture network) throws Exception {
+    TrainedModel exact = TestModels.of(network, 3);
+    for (Precision precision : List.of(Precision.INT8, Precision.INT16)) {
+      TrainedModel rounded = RoundedModel.of(exact, precision);
+      Path packed = write(CompactModel.of(rounded));
+      TrainedModel read = OnnxFile.read(packed);
+      float[] expected =
+          results(write(RoundedModel.of(rounded, Precision.FLOAT32)), network.stack());
+
+      assertThat(read.precision()).isEqualTo(precision);
+      assertThat(distance(logits(read), logits(rounded))).isLessThan(1e-5);
+      assertThat(distance(logits(read), logits(exact))).isLessThan(20.0 / (1 << precision.bits()));
+      for (Path file :
+          List.of(packed, write(read), write(RoundedModel.of(read, Precision.FLOAT32)))) {
+        assertThat(distance(results(file, network.stack()), expected)).isLessThan(1e-5);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, INT8, 66000", "1, INT16, 128000", "0.25, INT8, 29000"})
+  void aWeightTakesItsBytesAndAPrunedOneABit(double density, Precision precision, long most) {
+    assertThat(OnnxFile.size(lenet(density, precision), "1")).isBetween(most - 3000, most);
+  }
+
+  @Test
+  void aDenseNetworkStaysDenseAndNeedsNoBitmap() throws IOException {
+    Path file = write(lenet(1, Precision.INT8));
+
+    assertThat(OnnxFile.read(file).mask().density()).isOne();
+    assertThat(parse(file).getGraph().getNodeList())
+        .noneMatch(node -> node.getOpType().equals("CumSum"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(doubles = {0.25, 0.95})
+  void prunedWeightsStayPruned(double density) throws IOException {
+    TrainedModel model = lenet(density, Precision.INT8);
+    Mask read = OnnxFile.read(write(model)).mask();
+
+    assertThat(read.grownSince(model.mask())).containsOnly(0);
+    assertThat(read.density()).isCloseTo(density, within(0.02));
+  }
+
+  @Test
+  void theErrorsOfARowCancel() {
+    float[] weights = {127, 3.4f, 0, 5.45f, -1.6f, 8.4f, 2.3f};
+
+    assertThat(QuantisedWeights.of(weights, 1, Precision.INT8).levels())
+        .containsExactly(127, 4, 0, 6, -2, 8, 2);
+  }
+
+  @Test
+  void theHeadKeepsReadingAFeatureWithTinyWeights() throws IOException {
+    Architecture head = new Architecture("logistic", 3, 1, 1, 2);
+    float[] parameters = {9, 1e-3f, 0, -9, -1e-3f, 0, 0, 0};
+    TrainedModel model = TestModels.of(head, 1).with(head, Mask.full(head.layout()), parameters);
+    TrainedModel read = OnnxFile.read(write(RoundedModel.of(model, Precision.INT8)));
+
+    assertThat(NoveltyDetector.usedFeatures(head.stack(), read.parameters())).containsExactly(0, 1);
+  }
+
+  private static ModelProto.Builder parse(Path file) throws IOException {
+    return ModelProto.parseFrom(Files.readAllBytes(file)).toBuilder();
+  }
+
+  private static TensorProto.Builder part(GraphProto.Builder graph, String role) {
+    return graph.getInitializerBuilderList().stream()
+        .filter(tensor -> tensor.getName().equals("~p2" + role))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  static Stream<Consumer<GraphProto.Builder>> damages() {
+    return Stream.of(
+        graph -> part(graph, "A").setRawData(part(graph, "A").getRawData().substring(0, 100)),
+        graph -> part(graph, "A").setDataType(TensorProto.DataType.UINT8_VALUE),
+        graph -> part(graph, "B").setRawData(ByteString.copyFrom(new byte[6000])),
+        graph -> part(graph, "D").setInt64Data(1, 1L << 33),
+        graph -> part(graph, "D").setInt64Data(1, Long.MAX_VALUE),
+        graph -> part(graph, "D").setInt64Data(1, -400),
+        graph -> part(graph, "S").setName("lost"),
+        graph -> graph.addInitializer(part(graph, "S").build()),
+        graph -> graph.addInitializerBuilder().setName("fc1.weight"),
+        graph -> graph.getNodeBuilder(1).setOpType("Add"),
+        graph -> graph.removeNode(0));
+  }
+
+  private AbstractThrowableAssert<?, ?> assertRefused(Consumer<GraphProto.Builder> change)
+      throws IOException {
+    Path file = write(lenet(0.25, Precision.INT8));
+    ModelProto.Builder model = parse(file);
+    change.accept(model.getGraphBuilder());
+    Files.write(file, model.build().toByteArray());
+    return assertThatThrownBy(() -> OnnxFile.read(file))
+        .isInstanceOf(DataFormatException.class)
+        .hasMessageStartingWith(file.toString());
+  }
+
+  @ParameterizedTest
+  @MethodSource("damages")
+  void aDamagedFileIsRefusedInOneSentence(Consumer<GraphProto.Builder> damage) throws IOException {
+    assertRefused(damage).hasMessageFindingMatch("packed weights are damaged|too large");
+  }
+
+  @Test
+  void aValidBitmapCannotExhaustTheMemory() throws IOException {
+    int weights = 120 * 400_000;
+    assertRefused(
+            graph -> {
+              part(graph, "A").setDims(0, 1).setRawData(ByteString.copyFrom(new byte[1]));
+              part(graph, "B")
+                  .setDims(0, weights / 8)
+                  .setRawData(ByteString.copyFrom(new byte[weights / 8]));
+              part(graph, "D").setInt64Data(1, 400_000);
+              graph.getInitializerBuilderList().stream()
+                  .filter(tensor -> tensor.getInt64DataList().equals(List.of(120L * 400)))
+                  .forEach(end -> end.setInt64Data(0, weights));
+            })
+        .hasMessageContaining("at most 33,554,432 are allowed");
+  }
+}
