@@ -1,6 +1,6 @@
 package io.coppice.planner;
 
-import static io.coppice.run.settings.Settings.MAX_PARAMETERS;
+import static io.coppice.run.settings.Settings.MAX_PARAMETER_BYTES;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SHARE;
 import static io.coppice.run.settings.Settings.WIDTH;
@@ -8,8 +8,10 @@ import static io.coppice.run.settings.Settings.WIDTH;
 import io.coppice.common.user.UserError;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.pruning.Obstacle;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.DeviceBudget;
@@ -21,6 +23,8 @@ import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
+import java.util.Map;
+import java.util.stream.Collectors;
 
 /**
  * Makes a run fit a {@link DeviceBudget}. A new model of a table gets a width that fits. Any other
@@ -40,8 +44,8 @@ final class BudgetDefaults {
       Architecture network = TrainingPlan.architecture(run);
       if (run.getMaxSize() != null && !fitsByWidth(draft)) {
         long room = Math.max(0, run.getMaxSize() - overhead(run, network));
-        run.getPruning().setMaxParameters(room / Float.BYTES);
-        draft.choose(MAX_PARAMETERS, room / Float.BYTES, "the rest of the file is not weights");
+        run.getPruning().setMaxParameterBytes(room);
+        draft.choose(MAX_PARAMETER_BYTES, room, "the rest of the file is not weights");
       }
       if (fitsByWidth(draft)) {
         chooseWidth(draft, run, network);
@@ -62,7 +66,7 @@ final class BudgetDefaults {
 
   /** The bytes of a file that no cut saves. */
   private static long overhead(TrainingRun run, Architecture network) {
-    return Footprint.of(run, network).bytes() - (long) Float.BYTES * network.layout().size();
+    return Footprint.of(run, network).bytes() - NetworkSize.of(network.stack()).bytes();
   }
 
   private static boolean fitsByWidth(RunDraft draft) {
@@ -71,7 +75,8 @@ final class BudgetDefaults {
 
   private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
     int width = draft.chosen(WIDTH).orElse(Architecture.TABULAR_WIDTH);
-    while (width > Settings.MIN_WIDTH
+    int narrowest = Math.max(Settings.MIN_WIDTH, UnitPruning.minFeatures(network.classes()));
+    while (width > narrowest
         && !DeviceBudget.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
       draft.choose(WIDTH, --width, "no wider network fits the budget");
     }
@@ -121,18 +126,31 @@ final class BudgetDefaults {
     } else {
       least = policy.equals(UnitPruning.NAME) ? UnitPruning.least(network) : network.stack();
     }
-    long bytes = overhead(run, network) + (long) Float.BYTES * least.layout().size();
+    long bytes = overhead(run, network) + NetworkSize.of(least).bytes();
     Footprint needed = new Footprint(bytes, least.multiplications());
     if (!budget.holds(needed)) {
       throw UserError.badInput(
-          "The model cannot fit %s; the smallest budget that it can meet is %s.%s",
-          budget.options(), budget.raisedTo(needed).options(), remedy(draft, policy, shrinks));
+          "The model cannot fit %s; the smallest budget that it can meet is %s.%s%s",
+          budget.options(),
+          budget.raisedTo(needed).options(),
+          uncuttable(policy, network.stack()),
+          remedy(draft, policy, shrinks));
     }
+  }
+
+  private static String uncuttable(String policy, LayerStack network) {
+    Map<String, Obstacle> obstacles =
+        switch (policy) {
+          case UnitPruning.NAME -> Units.of(network).obstacles();
+          case Surgeon.NAME -> new CuttableChannels(network).obstacles();
+          default -> Map.of();
+        };
+    return Obstacle.explain(obstacles).stream().map(" "::concat).collect(Collectors.joining());
   }
 
   private static String remedy(RunDraft draft, String policy, boolean shrinks) {
     if (!shrinks && !policy.equals(Surgeon.NAME) && draft.given().has(POLICY)) {
-      return " Policy %s does not shrink a file, so leave --pruning out.".formatted(policy);
+      return " Policy %s cannot promise a size, so leave --pruning out.".formatted(policy);
     }
     if (fitsByWidth(draft) && draft.given().has(WIDTH)) {
       return " A narrower network may fit, so leave model.width out.";

@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.POLICY;
 
 import io.coppice.engine.nn.LayerStack;
+import io.coppice.engine.nn.NetworkSize;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.protocol.RunDefinition;
@@ -55,18 +56,17 @@ record PhotoStart(MobileNet network, Shape input) {
 
   private Footprint footprint() {
     LayerStack stack = network.withoutWeights(input).withHead(CLASSES).stack();
-    return new Footprint(
-        OTHER_BYTES + (long) Float.BYTES * stack.layout().size(), stack.multiplications());
+    return new Footprint(OTHER_BYTES + NetworkSize.of(stack).bytes(), stack.multiplications());
   }
 
   private static MobileNet network(DeviceBudget budget) {
     if (!budget.isSet()) {
       return MobileNet.LONG;
     }
-    if (budget.maxMacs() < 1_500_000 || budget.maxBytes() < 50_000) {
+    if (budget.maxMacs() < 1_500_000 || budget.maxBytes() < 25_000) {
       return MobileNet.SHORT_025;
     }
-    return budget.maxMacs() < 5_000_000 || budget.maxBytes() < 200_000
+    return budget.maxMacs() < 5_000_000 || budget.maxBytes() < 70_000
         ? MobileNet.SHORT_050
         : MobileNet.SHORT_075;
   }
@@ -92,7 +92,7 @@ record PhotoStart(MobileNet network, Shape input) {
    */
   private static double multiplications(MobileNet network, int side, DeviceBudget budget) {
     LayerStack stack = network.withoutWeights(square(side)).withHead(2).stack();
-    double share = (double) budget.maxBytes() / Float.BYTES / stack.layout().size();
+    double share = (double) budget.maxBytes() / NetworkSize.of(stack).bytes();
     return stack.multiplications() * StrictMath.pow(Math.clamp(share, 0.45, 1), 2.0 / 3);
   }
 }

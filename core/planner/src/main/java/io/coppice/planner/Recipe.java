@@ -111,7 +111,7 @@ public final class Recipe {
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
       return true; // owners decide about its weights instead
     }
-    if (setting.equals(Settings.MAX_PARAMETERS)) {
+    if (setting.equals(Settings.MAX_PARAMETER_BYTES)) {
       return true; // a narrower network shows less
     }
     if (setting.equals(Settings.WIDTH)) {

@@ -2,6 +2,8 @@ package io.coppice.planner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
@@ -139,8 +141,10 @@ class BudgetDefaultsTest {
             weights,
             longestGuarantee(run),
             run.logitOffsets());
+    TrainedModel rounded = DeviceBudget.of(run.definition()).rounded(model);
     TrainedModel compact =
-        CompactModel.of(run.hasDifferentialPrivacy() ? model : model.adapted(weights));
+        CompactModel.of(
+            run.hasDifferentialPrivacy() ? rounded : rounded.adapted(rounded.parameters()));
     Path file = directory.resolve("model.onnx");
     OnnxFile.write(compact, "10.10.10-SNAPSHOT", file);
     return new Footprint(Files.size(file), compact.architecture().stack().multiplications());
@@ -232,7 +236,7 @@ class BudgetDefaultsTest {
   @ParameterizedTest
   @CsvSource({
     "max-size=20kB, tiny, none",
-    "max-size=10kB, tiny, units",
+    "max-size=5kB, tiny, units",
     "max-macs=100k, tiny, units",
     "'model.input=[3,32,32] max-size=30kB', tiny, none",
     "model.network=lenet5 max-size=1MB, lenet5, none",
@@ -272,6 +276,48 @@ class BudgetDefaultsTest {
 
     assertThat(exported(run, lastMask(run, Mask.full(run.layout()))).bytes())
         .isBetween(45_000L, 50_000L);
+  }
+
+  private List<Integer> widths(String settings) {
+    TrainingPlan run = define(settings);
+    LayerStack left =
+        CompactStack.of(run.architecture().stack(), lastMask(run, Mask.full(run.layout()))).stack();
+    return left.layout().prunable().stream().map(tensor -> tensor.shape().getFirst()).toList();
+  }
+
+  @Test
+  void theSmallestBudgetLeavesNoBottleneck() {
+    String network = "model.network=conv2 model.input=[1,8,8] ";
+    Matcher smallest =
+        SMALLEST.matcher(catchThrowable(() -> define(network + "max-size=1kB")).getMessage());
+
+    assertThat(smallest.find()).isTrue();
+    assertThat(widths(network + smallest.group(1))).containsExactly(8, 8, 16, 10);
+  }
+
+  @Test
+  void noLayerNearsItsMinimumWhileAnotherIsWide() {
+    assertThat(widths("model.network=conv2 model.input=[1,8,8] max-size=16kB"))
+        .zipSatisfy(
+            List.of(16, 16, 32, 10),
+            (width, least) -> assertThat(width).isGreaterThanOrEqualTo(least));
+  }
+
+  @Test
+  void aRefusalNamesTheLayersThatCannotBeCut() {
+    assertThatThrownBy(() -> define(OWN + "cnn_groupnorm.onnx max-size=1kB"))
+        .hasMessageFindingMatch("neurons of .+ cannot be cut, because a group normalisation");
+  }
+
+  @Test
+  void aPretrainedNetworkKeepsSixteenBitsUnlessTheyExceedTheBudget() throws IOException {
+    String network = OWN + "mobilenetv2_small.onnx" + NEW_HEAD + " pruning.policy=none max-size=";
+    TrainingPlan roomy = define(network + "1GB");
+    Mask full = Mask.full(roomy.layout());
+    long wide = exported(roomy, full).bytes();
+
+    assertThat(wide - exported(define(network + (wide - 1) + "B"), full).bytes())
+        .isCloseTo(full.kept(), withinPercentage(5));
   }
 
   @Test
@@ -341,8 +387,8 @@ class BudgetDefaultsTest {
       value = {
         "max-size=50 | a size such as 50kB",
         "max-macs=0 | a number such as 200k",
-        "max-size=10kB rounds=5 | at least 8 rounds",
-        "max-size=10kB pruning.policy=prunefl | leave --pruning out",
+        "max-size=5kB rounds=5 | at least 8 rounds",
+        "max-size=5kB pruning.policy=prunefl | leave --pruning out",
         "max-size=1MB model.file=src/test/resources/gru.npz model.network=mlp | or an ONNX file"
       })
   void aBudgetThatCannotWorkIsRefused(String settings, String sentence) {

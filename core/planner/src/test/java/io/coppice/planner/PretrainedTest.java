@@ -100,10 +100,10 @@ class PretrainedTest {
   @ParameterizedTest
   @CsvSource({
     "none, 1M, 128, 64, surgeon",
-    "140kB, 2M, 256, 64, surgeon",
+    "42kB, 2M, 256, 64, surgeon",
     "none, 2M, 256, 48, surgeon",
-    "520kB, 8M, 384, 64, surgeon",
-    "100kB, none, 256, 80, surgeon",
+    "140kB, 8M, 384, 64, surgeon",
+    "35kB, none, 256, 80, surgeon",
     "1MB, 20M, 384, 80, none"
   })
   void aBudgetChoosesTheStart(String size, String macs, int features, int side, String policy)
@@ -149,7 +149,7 @@ class PretrainedTest {
         TrainingPlan.of(suited(new Overrides().set("max-size=1MB"), 64, 2).definition(), 0);
 
     assertThat(Plans.define(new Overrides(), Plans.after(first)).getRounds()).isEqualTo(1);
-    TrainingRun lower = Plans.define(new Overrides().set("max-size=200kB"), Plans.after(first));
+    TrainingRun lower = Plans.define(new Overrides().set("max-size=70kB"), Plans.after(first));
     assertThat(lower.getPruning().getPolicy()).isEqualTo("surgeon");
     assertThat(lower.getRounds()).isEqualTo(2);
     assertThatThrownBy(() -> Plans.define(new Overrides().set("max-macs=1k"), Plans.after(first)))

@@ -33,10 +33,11 @@ public final class UnitDecision {
     final int least;
     int cut;
 
-    Queue(List<Integer> units, int step, double maxDecrease) {
+    Queue(List<Integer> units, int step, int minimum, double maxDecrease) {
       this.units = units;
       this.step = step;
-      this.least = units.size() - Math.max(step, (int) (maxDecrease * units.size()));
+      this.least =
+          Math.max(minimum, units.size() - Math.max(step, (int) (maxDecrease * units.size())));
     }
 
     /** The next units to cut. What is left is a multiple of the step. Empty if all must stay. */
@@ -57,6 +58,7 @@ public final class UnitDecision {
    * @param cost of the network with some of its units; in any unit
    * @param steps for each of {@link Units#groups}, at least 1: a group that is cut keeps a multiple
    *     of it, and at least one step
+   * @param minimums for each group, the number of units below which it is not cut
    * @param maxDecrease largest share of a group's active units that may go, in [0, 1]; one step may
    *     always go
    * @param bound the cost to reach, in the unit of {@code cost}
@@ -69,6 +71,7 @@ public final class UnitDecision {
       double[] importance,
       ToDoubleFunction<BitSet> cost,
       int[] steps,
+      int[] minimums,
       double maxDecrease,
       double bound,
       double enough) {
@@ -85,7 +88,7 @@ public final class UnitDecision {
                     Comparator.<Integer>comparingDouble(unit -> importance[unit])
                         .thenComparing(Comparator.reverseOrder()))
                 .toList();
-        queues.add(new Queue(ordered, steps[g], maxDecrease));
+        queues.add(new Queue(ordered, steps[g], minimums[g], maxDecrease));
       }
     }
     BitSet left = (BitSet) active.clone();

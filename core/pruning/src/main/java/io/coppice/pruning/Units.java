@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /**
  * The units of a network: the channels of its convolutions and the neurons of its linear layers.
@@ -22,8 +23,14 @@ import java.util.TreeMap;
  * that are made and read by the same layers, so a decision chooses among them.
  *
  * @param rows by the name of a layer, the unit of every row of its tensors
+ * @param obstacles by the name of a layer, why its outputs cannot be cut; without the last layer
  */
-public record Units(int count, List<Layer> layers, List<Group> groups, Map<String, int[]> rows) {
+public record Units(
+    int count,
+    List<Layer> layers,
+    List<Group> groups,
+    Map<String, int[]> rows,
+    Map<String, Obstacle> obstacles) {
 
   /**
    * A layer with weights.
@@ -79,7 +86,7 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
   public static Units of(LayerStack stack) {
     Builder builder = new Builder();
     int[] output = builder.chain(stack, builder.input(stack.input().channels()));
-    builder.fix(output);
+    builder.fix(output, Obstacle.INPUT_OR_OUTPUT);
     return builder.build();
   }
 
@@ -161,21 +168,27 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
     private final List<Integer> groupOf = new ArrayList<>();
 
     private final List<Integer> sameGroup = new ArrayList<>();
-    private final List<Boolean> fixed = new ArrayList<>();
+
+    /** Why the units of a group must stay, by its root. */
+    private final Map<Integer, Obstacle> fixed = new HashMap<>();
+
     private final List<Boolean> channels = new ArrayList<>();
     private final List<Layer> layers = new ArrayList<>();
     private final Map<String, int[]> rows = new HashMap<>();
 
     int[] input(int size) {
+      return fixed(size, Obstacle.INPUT_OR_OUTPUT);
+    }
+
+    private int[] fixed(int size, Obstacle why) {
       int[] value = added(size, false);
-      fix(value);
+      fix(value, why);
       return value;
     }
 
     private int[] added(int size, boolean areChannels) {
       int group = sameGroup.size();
       sameGroup.add(group);
-      fixed.add(false);
       channels.add(areChannels);
       int[] value = new int[size];
       for (int i = 0; i < size; i++) {
@@ -197,8 +210,8 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
       layers.add(new Layer(name, made, read, kernel));
       rows.put(name, made);
       if (!prunable) {
-        fix(read);
-        fix(made);
+        fix(read, Obstacle.UNPRUNABLE);
+        fix(made, Obstacle.UNPRUNABLE);
       }
       return made;
     }
@@ -230,19 +243,18 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
         same.set(Math.max(first, second), Math.min(first, second));
         int group = root(sameGroup, groupOf.get(a[i]));
         int other = root(sameGroup, groupOf.get(b[i]));
-        boolean isFixed = fixed.get(group) || fixed.get(other);
         boolean areChannels = channels.get(group) || channels.get(other);
         int left = Math.min(group, other);
         sameGroup.set(Math.max(group, other), left);
-        fixed.set(left, isFixed);
+        fixed.computeIfAbsent(left, _ -> fixed.get(Math.max(group, other)));
         channels.set(left, areChannels);
       }
       return a;
     }
 
-    void fix(int[] value) {
+    void fix(int[] value, Obstacle why) {
       for (int unit : value) {
-        fixed.set(root(sameGroup, groupOf.get(unit)), true);
+        fixed.putIfAbsent(root(sameGroup, groupOf.get(unit)), why);
       }
     }
 
@@ -256,10 +268,28 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
 
     int[] chain(LayerStack stack, int[] input) {
       int[] value = input;
+      int axis = 0; // on which the units lie; a transpose moves them away from the channels
       for (int i = 0; i < stack.layers().size(); i++) {
-        value = layer(stack.layers().get(i), stack.input(i), stack.output(i), value);
+        LayerSpec spec = stack.layers().get(i);
+        Shape in = stack.input(i);
+        if (spec instanceof LayerSpec.Transpose(int first, int second, int third)) {
+          axis = List.of(first, second, third).indexOf(axis);
+        } else if (axis != 0 && spec instanceof LayerSpec.Flatten) {
+          int[] period = flattened(value, axis == 1 ? in.width() : 1);
+          value = IntStream.range(0, in.size()).map(at -> period[at % period.length]).toArray();
+          axis = 0;
+        } else if (!(spec instanceof LayerSpec.Relu || spec instanceof LayerSpec.Activation)) {
+          value = layer(spec, in, stack.output(i), axis == 0 ? value : rearranged(value, in));
+          axis = 0;
+        }
       }
-      return value;
+      return axis == 0 ? value : rearranged(value, stack.output());
+    }
+
+    /** Ends units that can no longer be followed, and returns new ones for this shape. */
+    private int[] rearranged(int[] value, Shape shape) {
+      fix(value, Obstacle.REARRANGEMENT);
+      return fixed(shape.channels(), Obstacle.REARRANGEMENT);
     }
 
     private int[] layer(LayerSpec spec, Shape in, Shape out, int[] value) {
@@ -282,12 +312,12 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
         }
         case LayerSpec.LayerNorm own -> {
           rows.put(own.name(), flattened(value, in.positions()));
-          fix(value);
+          fix(value, Obstacle.LAYER_NORM);
           yield value;
         }
         case LayerSpec.GroupNorm own -> {
           rows.put(own.name(), value);
-          fix(value);
+          fix(value, Obstacle.GROUP_NORM);
           yield value;
         }
         case LayerSpec.Flatten _ -> flattened(value, in.positions());
@@ -299,13 +329,10 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
             LayerSpec.Pad _ ->
             value;
         case LayerSpec.Scaling _ -> {
-          fix(value);
+          fix(value, Obstacle.SCALING);
           yield value;
         }
-        case LayerSpec.Rearrangement _ -> {
-          fix(value);
-          yield input(out.channels());
-        }
+        case LayerSpec.Rearrangement _ -> rearranged(value, out);
         case LayerSpec.Branching own -> {
           List<int[]> results =
               own.stacks(in).stream().map(branch -> chain(branch, value)).toList();
@@ -336,11 +363,16 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
                   entry ->
                       new Group(
                           entry.getValue().stream().mapToInt(unit -> unit).toArray(),
-                          fixed.get(entry.getKey()),
+                          fixed.containsKey(entry.getKey()),
                           channels.get(entry.getKey())))
               .toList();
       Map<String, int[]> numbered = new LinkedHashMap<>();
       rows.forEach((name, value) -> numbered.put(name, numbered(value, numbers)));
+      Map<String, Obstacle> obstacles = new LinkedHashMap<>();
+      for (Layer layer : layers.subList(0, Math.max(0, layers.size() - 1))) {
+        obstacles.computeIfAbsent(
+            layer.name, _ -> fixed.get(root(sameGroup, groupOf.get(layer.made[0]))));
+      }
       return new Units(
           count,
           layers.stream()
@@ -353,7 +385,8 @@ public record Units(int count, List<Layer> layers, List<Group> groups, Map<Strin
                           layer.kernel))
               .toList(),
           groups,
-          numbered);
+          numbered,
+          obstacles);
     }
 
     private static int[] numbered(int[] value, int[] numbers) {

@@ -30,7 +30,7 @@ class GoldenUnitDecisionTest {
   void savingsBeyondWhatIsEnoughDoNotCount(double enough, double left) {
     int[] dear = builder.weights("dear", builder.input(100), 2, 1, false, true);
     int[] cheap = builder.weights("cheap", dear, 2, 1, false, true);
-    builder.fix(builder.weights("last", cheap, 1, 1, false, true));
+    builder.fix(builder.weights("last", cheap, 1, 1, false, true), Obstacle.INPUT_OR_OUTPUT);
     Units units = builder.build();
     BitSet all = new BitSet();
     all.set(0, units.count());
@@ -44,6 +44,7 @@ class GoldenUnitDecisionTest {
             importance,
             kept -> UnitDecision.cost(units, kept, new double[] {1, 1, 1}),
             new int[] {1, 1, 1, 1},
+            new int[units.groups().size()],
             0.5,
             204,
             enough);
@@ -84,6 +85,7 @@ class GoldenUnitDecisionTest {
             importance,
             kept -> UnitDecision.cost(units, kept, costs),
             JSON.convertValue(json.get("steps"), int[].class),
+            new int[units.groups().size()],
             json.get("max_decrease").doubleValue(),
             json.get("bound").doubleValue() * UnitDecision.cost(units, all, costs),
             0);
@@ -139,7 +141,7 @@ class GoldenUnitDecisionTest {
         return builder.joined(inputs.getFirst(), inputs.getLast());
       }
       case "output", "mixing" -> {
-        builder.fix(inputs.getFirst());
+        builder.fix(inputs.getFirst(), Obstacle.INPUT_OR_OUTPUT);
         return inputs.getFirst();
       }
       default -> {

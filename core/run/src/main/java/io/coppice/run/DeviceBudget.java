@@ -1,7 +1,9 @@
 package io.coppice.run;
 
 import io.coppice.engine.nn.NetworkSize;
+import io.coppice.learning.export.RoundedModel;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.schemas.TrainingRun;
 import java.math.BigDecimal;
 import java.math.MathContext;
@@ -11,7 +13,7 @@ import java.util.Objects;
 /**
  * What a device holds. The result of a run must fit it.
  *
- * @param maxBytes of the exported ONNX file; {@link #UNLIMITED} if any size fits
+ * @param maxBytes of the packed ONNX file; {@link #UNLIMITED} if any size fits
  * @param maxMacs multiplications per answer; {@link #UNLIMITED} if any number fits
  */
 public record DeviceBudget(long maxBytes, long maxMacs) {
@@ -25,12 +27,12 @@ public record DeviceBudget(long maxBytes, long maxMacs) {
   }
 
   /**
-   * The budget in the terms of a network. Decisions count parameters instead of bytes, so that a
+   * The budget in the terms of a network. Decisions count only the bytes of parameters, so that a
    * change of the export cannot break the audit of an older run.
    */
   public static NetworkSize ofNetwork(TrainingRun run) {
     return new NetworkSize(
-        Objects.requireNonNullElse(run.getPruning().getMaxParameters(), UNLIMITED),
+        Objects.requireNonNullElse(run.getPruning().getMaxParameterBytes(), UNLIMITED),
         of(run).maxMacs);
   }
 
@@ -43,8 +45,26 @@ public record DeviceBudget(long maxBytes, long maxMacs) {
     return model.bytes() <= maxBytes && model.macs() <= maxMacs;
   }
 
+  /** Whether a model fits in the precision that it has. */
   public boolean holds(TrainedModel model) {
     return !isSet() || holds(Footprint.of(model));
+  }
+
+  /**
+   * Returns a model as its default file holds it: with as many bits as its kind needs, or with 8 if
+   * more do not fit. A rounded model stays as it is.
+   */
+  public TrainedModel rounded(TrainedModel model) {
+    if (model.precision() != Precision.FLOAT32) {
+      return model;
+    }
+    TrainedModel harmless = RoundedModel.of(model, RoundedModel.harmlessPrecision(model));
+    // A partner's adapted model has a longer text, and must fit, too.
+    return maxBytes == UNLIMITED
+            || harmless.precision() == Precision.INT8
+            || Footprint.of(harmless).bytes() + Footprint.TEXT_BYTES <= maxBytes
+        ? harmless
+        : RoundedModel.of(model, Precision.INT8);
   }
 
   /** This budget, raised to round figures where it does not hold a model. */

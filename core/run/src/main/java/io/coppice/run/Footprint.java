@@ -7,23 +7,25 @@ import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.training.Blend;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.Optional;
 
 /**
  * What a model needs of a device.
  *
  * @param bytes of its ONNX file, with head, preprocessing and metadata
- * @param macs multiplications per answer
+ * @param macs multiplications per answer, in a runtime that skips no zeros
  */
 public record Footprint(long bytes, long macs) {
   /** Room for the run's id, Coppice's version, the density and a warning in the metadata. */
-  private static final int TEXT_BYTES = 400;
+  static final int TEXT_BYTES = 400;
 
   /** Room for the sentences on differential privacy. */
   private static final int GUARANTEE_BYTES = 1200;
@@ -32,13 +34,15 @@ public record Footprint(long bytes, long macs) {
   private static final double LONGEST_NUMBER = -Double.MIN_NORMAL;
 
   /**
-   * An upper bound for a network in a run, whatever its weights are. It follows from the definition
-   * alone, so every reader of the log computes the same.
+   * An upper bound for a network in a run with 8 bits per weight, whatever its weights are. It
+   * follows from the definition alone, so every reader of the log computes the same.
    *
    * @param run needs only its data, loss, class weights and privacy
    */
   public static Footprint of(TrainingRun run, Architecture network) {
     int offsets = run.getTraining().getClassWeights() ? network.classes() : 0;
+    float[] ones = new float[network.layout().size()];
+    Arrays.fill(ones, 1); // zeros would be packed as pruned weights
     TrainedModel blank =
         new TrainedModel(
             "",
@@ -48,14 +52,16 @@ public record Footprint(long bytes, long macs) {
             Loss.valueOf(run.getLoss().name()),
             LogData.read(run),
             Mask.full(network.layout()),
-            new float[network.layout().size()],
+            ones,
             "",
-            Collections.nCopies(offsets, LONGEST_NUMBER));
+            Collections.nCopies(offsets, LONGEST_NUMBER),
+            Optional.empty(),
+            Precision.INT8);
     int texts = TEXT_BYTES + (RunDefinition.hasDifferentialPrivacy(run) ? GUARANTEE_BYTES : 0);
     return new Footprint(OnnxFile.size(blank, "") + texts, network.stack().multiplications());
   }
 
-  /** What a model needs as it is exported. */
+  /** What a model needs in the precision that it has. */
   public static Footprint of(TrainedModel model) {
     return new Footprint(OnnxFile.size(CompactModel.of(model), CoppiceVersion.read()), macs(model));
   }
@@ -65,11 +71,10 @@ public record Footprint(long bytes, long macs) {
     return new Footprint(Files.size(file), macs(OnnxFile.read(file)));
   }
 
-  /** The multiplications per answer. The trees of a blend only compare and add. */
-  public static long macs(TrainedModel model) {
-    long common = CompactModel.of(model).architecture().stack().multiplications();
-    return model.blend().flatMap(Blend::network).isEmpty()
-        ? common
-        : common + Blend.architecture(model.architecture()).stack().multiplications();
+  private static long macs(TrainedModel model) {
+    TrainedModel compact = CompactModel.of(model);
+    return compact
+        .with(compact.architecture(), Mask.full(compact.layout()), compact.parameters())
+        .multiplications();
   }
 }

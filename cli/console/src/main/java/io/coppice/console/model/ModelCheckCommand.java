@@ -16,7 +16,10 @@ import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.ReferenceCheck;
+import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.StepTime;
+import io.coppice.pruning.Obstacle;
+import io.coppice.pruning.Units;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -92,8 +95,13 @@ final class ModelCheckCommand extends Subcommand {
     }
     table.print(out);
     out.printf(
-        "%n%s; %s can be pruned.%n",
+        "%n%s; %s can be pruned one by one.%n",
         Figures.count(layout.size(), "parameter"), Figures.count(layout.prunableSize()));
+    Obstacle.explain(
+            network.isPretrained()
+                ? new CuttableChannels(stack).obstacles()
+                : Units.of(stack).obstacles())
+        .forEach(out::println);
     out.println(cost(network));
     network.warnings().forEach(warning -> out.println("Note: " + warning));
   }

@@ -191,7 +191,7 @@ class DefinitionsTest {
         demo iid | images | -
         demo iid | small | model.network=mlp
         demo iid | small | max-macs=500
-        start 3 OPTIONAL | images | max-size=8kB
+        start 3 OPTIONAL | images | max-size=4kB
         compare iid | small | pruning.policy=prunefl
         check iid | photos | -
         start 3 OPTIONAL | twelve-classes | -

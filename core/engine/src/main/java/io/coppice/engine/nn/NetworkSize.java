@@ -1,19 +1,28 @@
 package io.coppice.engine.nn;
 
+import io.coppice.common.model.ParameterTensor;
+
 /**
  * The size of a network, or a limit for it.
  *
+ * @param bytes of its parameters in a packed file: 1 for each weight of a convolution or linear
+ *     layer, 4 for the scale of each of their outputs, and 4 for any other parameter
  * @param multiplications per answer
  */
-public record NetworkSize(long parameters, long multiplications) {
+public record NetworkSize(long bytes, long multiplications) {
 
   public static NetworkSize of(LayerStack network) {
-    return new NetworkSize(network.layout().size(), network.multiplications());
+    long bytes = 0;
+    for (ParameterTensor tensor : network.layout().tensors()) {
+      long packed = tensor.size() + (long) Float.BYTES * tensor.shape().getFirst();
+      bytes += Math.min(packed, (long) Float.BYTES * tensor.size());
+    }
+    return new NetworkSize(bytes, network.multiplications());
   }
 
   /** Whether either figure is above that of the limit. */
   public boolean exceeds(NetworkSize limit) {
-    return parameters > limit.parameters || multiplications > limit.multiplications;
+    return bytes > limit.bytes || multiplications > limit.multiplications;
   }
 
   /** Whether a network is within this limit. */

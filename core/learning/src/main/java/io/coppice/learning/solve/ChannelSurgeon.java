@@ -136,7 +136,7 @@ public final class ChannelSurgeon implements Solver {
     BitSet left = (BitSet) active.clone();
     offer.units().forEach(left::clear);
     NetworkSize after = channels.cost(left);
-    return share(now.parameters(), after.parameters(), most.parameters())
+    return share(now.bytes(), after.bytes(), most.bytes())
         + share(now.multiplications(), after.multiplications(), most.multiplications());
   }
 

@@ -3,10 +3,13 @@ package io.coppice.learning.solve;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.NetworkSize;
+import io.coppice.pruning.Obstacle;
 import io.coppice.pruning.Units;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
@@ -101,10 +104,23 @@ public final class CuttableChannels {
     return NetworkSize.of(stack).exceeds(defaultLimit());
   }
 
-  /** The smallest network that a cut can leave. */
+  /** Why the outputs of a layer cannot be cut, by its name. The head is left out. */
+  public Map<String, Obstacle> obstacles() {
+    Map<String, Obstacle> obstacles = new LinkedHashMap<>(units.obstacles());
+    BitSet cuttable = new BitSet();
+    readers.forEach(reader -> Arrays.stream(reader.read()).forEach(cuttable::set));
+    for (Units.Layer layer : units.layers()) {
+      if (!isHead(layer) && !cuttable.get(layer.made()[0])) {
+        obstacles.putIfAbsent(layer.name(), Obstacle.PRETRAINED);
+      }
+    }
+    return obstacles;
+  }
+
+  /** The smallest network that a budget may ask for: a third of the channels that can be cut. */
   public LayerStack smallest() {
     BitSet active = units.all();
-    readers.forEach(layer -> keep(layer, _ -> BLOCK, active));
+    readers.forEach(layer -> keep(layer, group -> Math.max(BLOCK, group.length / 3), active));
     return units.compact(active, stack);
   }
 

@@ -145,7 +145,7 @@ class SolversTest {
     assertThat(CHANNELS.defaultLimit())
         .isEqualTo(
             new NetworkSize(
-                first + mix + spread + features + last + 3 * 48 + 160 + 4,
+                first + mix + spread + features + last + 2 * Float.BYTES * (3 * 48 + 160 + 4),
                 100 * (first + mix) + 25 * (spread + features) + last));
   }
 
@@ -171,14 +171,14 @@ class SolversTest {
     for (int trial = 0; trial < 10; trial++) {
       NetworkSize limit =
           new NetworkSize(
-              random.nextLong(least.parameters(), whole.parameters()),
+              random.nextLong(least.bytes(), whole.bytes()),
               random.nextLong(least.multiplications(), whole.multiplications()));
 
       NetworkSize left = cost(surgeon(limit).solve(sums, RANDOM, FULL));
 
       assertThat(left.exceeds(limit)).as("%s within %s", left, limit).isFalse();
     }
-    assertThat(cost(surgeon(new NetworkSize(0, 0)).solve(sums, RANDOM, FULL))).isEqualTo(least);
+    assertThat(cost(surgeon(least).solve(sums, RANDOM, FULL)).exceeds(least)).isFalse();
   }
 
   /** These channels are large and cannot be estimated, but the next layer nearly ignores them. */

@@ -18,6 +18,7 @@ import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
@@ -50,6 +51,12 @@ public final class UnitPruning implements MaskPolicy {
 
   /** What a weight costs besides its multiplications, because files should shrink as well. */
   private static final int MEMORY_COST = 10;
+
+  /** A budget leaves each linear layer at least so many neurons. */
+  private static final int MIN_NEURONS = 8;
+
+  /** A budget leaves each convolution at least so many channels, or one block of them. */
+  private static final int MIN_CHANNELS = 4;
 
   @Override
   public String name() {
@@ -117,20 +124,48 @@ public final class UnitPruning implements MaskPolicy {
   public static double leastCost(Architecture network) {
     Units units = Units.of(network.stack());
     double[] costs = costs(network.stack(), units);
-    return UnitDecision.cost(units, least(units), costs)
+    return UnitDecision.cost(units, least(units, steps(units), steps(units)), costs)
         / UnitDecision.cost(units, units.all(), costs);
   }
 
-  /** What remains of a network if all units are cut that may be. */
+  /** What remains of a network under the smallest budget that it can meet. */
   public static LayerStack least(Architecture network) {
     Units units = Units.of(network.stack());
-    return units.compact(least(units), network.stack());
+    return units.compact(
+        least(units, blocks(units), minimums(units, network.classes())), network.stack());
   }
 
-  private static BitSet least(Units units) {
+  /** The width below which a layer is a bottleneck: four features for each bit of the answer. */
+  public static int minFeatures(int classes) {
+    return 4 * (Integer.SIZE - Integer.numberOfLeadingZeros(classes - 1));
+  }
+
+  /** The fewest units that a budget leaves in each group, so that the network can still learn. */
+  private static int[] minimums(Units units, int classes) {
+    int features = Math.max(MIN_NEURONS, minFeatures(classes));
+    int[] head = units.layers().getLast().read();
+    return units.groups().stream()
+        .mapToInt(
+            group -> {
+              if (!group.channels()) {
+                return features;
+              }
+              // After a global pooling, a channel gives the last layer only one feature.
+              int each = (int) Arrays.stream(head).filter(unit -> unit == group.units()[0]).count();
+              int least = Math.max(MIN_CHANNELS, group.block());
+              return each == 0 ? least : Math.max(least, Math.ceilDiv(features, each));
+            })
+        .toArray();
+  }
+
+  private static int[] blocks(Units units) {
+    return units.groups().stream().mapToInt(Units.Group::block).toArray();
+  }
+
+  private static BitSet least(Units units, int[] steps, int[] minimums) {
     double[] equal = new double[units.count()];
     return UnitDecision.decide(
-            units, units.all(), equal, BitSet::cardinality, steps(units), 1, 0, 0)
+            units, units.all(), equal, BitSet::cardinality, steps, minimums, 1, 0, 0)
         .active();
   }
 
@@ -215,6 +250,7 @@ public final class UnitPruning implements MaskPolicy {
               importance,
               left -> UnitDecision.cost(units, left, costs),
               steps,
+              steps,
               MAX_DECREASE,
               bound * fullCost,
               continues ? target * fullCost : 0);
@@ -229,15 +265,21 @@ public final class UnitPruning implements MaskPolicy {
       NetworkSize budget = DeviceBudget.ofNetwork(run.definition());
       NetworkSize limit =
           new NetworkSize(
-              nextLimit(now.parameters(), budget.parameters(), remaining),
+              nextLimit(now.bytes(), budget.bytes(), remaining),
               nextLimit(now.multiplications(), budget.multiplications(), remaining));
       ToDoubleFunction<BitSet> excess = left -> excess(NetworkSize.of(compact(left)), limit);
+      int[] blocks = blocks(units);
+      int[] least = minimums(units, run.architecture().classes());
+      int[] ample = Arrays.stream(least).map(count -> 2 * count).toArray();
       BitSet gentle =
-          UnitDecision.decide(units, active, importance, excess, steps, MAX_DECREASE, 0, 0)
+          UnitDecision.decide(units, active, importance, excess, blocks, ample, MAX_DECREASE, 0, 0)
               .active();
       // The budget wins, even if a layer must lose most of its units at once.
+      BitSet even =
+          UnitDecision.decide(units, gentle, importance, excess, blocks, ample, 1, 0, 0).active();
+      // A layer nears its minimum only when no wide layer is left to cut.
       UnitDecision.Result result =
-          UnitDecision.decide(units, gentle, importance, excess, steps, 1, 0, 0);
+          UnitDecision.decide(units, even, importance, excess, blocks, least, 1, 0, 0);
       LayerStack left = compact(result.active());
       return decision(
           result,
@@ -257,7 +299,7 @@ public final class UnitPruning implements MaskPolicy {
 
     /** The sum of the shares by which a network exceeds each limit; 0 if it fits. */
     private static double excess(NetworkSize size, NetworkSize limit) {
-      return excess(size.parameters(), limit.parameters())
+      return excess(size.bytes(), limit.bytes())
           + excess(size.multiplications(), limit.multiplications());
     }
 

@@ -476,13 +476,13 @@ public final class Settings {
                   "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never")
               .otherwise(_ -> 0));
 
-  public static final Setting<Long> MAX_PARAMETERS =
+  public static final Setting<Long> MAX_PARAMETER_BYTES =
       add(
           Setting.optional(
-              "pruning.max-parameters",
+              "pruning.max-parameter-bytes",
               SettingType.<Long>of("at least 0", Long::valueOf, n -> n >= 0, String::valueOf),
               "none",
-              "Parameters that fit into max-size"));
+              "The part of max-size that is left for parameters"));
 
   public static final Setting<String> POLICY =
       add(
@@ -710,7 +710,8 @@ public final class Settings {
   /** Those that users can set. */
   public static final List<Setting<?>> ALL =
       STORED.stream()
-          .filter(setting -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETERS).contains(setting))
+          .filter(
+              setting -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETER_BYTES).contains(setting))
           .toList();
 
   private Settings() {}
