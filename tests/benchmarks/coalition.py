@@ -143,7 +143,7 @@ def curve(coppice, seed, options, export=None):
             points.append({"accuracy": float(score[2])} | costs[int(score[1])])
             print(score.string, end="", flush=True)
         if export:
-            trial.start(coppice, "model", "export", "--out", export.absolute()).finish()
+            trial.start(coppice, "model", "export", "--float", "--out", export.absolute()).finish()
         return points
 
 

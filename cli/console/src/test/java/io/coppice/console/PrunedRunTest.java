@@ -112,7 +112,7 @@ class PrunedRunTest {
     assertThat(Files.size(result.resolve("model.onnx"))).isBetween(7_000L, 9_000L);
     assertThat(result.resolve("model.onnx.card.html"))
         .content()
-        .contains("Device budget<dd>--max-size 9kB", "Multiplications<dd>", "RAM<dd>about");
+        .contains("Device budget<dd>--max-size 9kB", "Multiplications<dd>", "as C code");
     assertThat(early).contains("does not fit --max-size 9kB");
     assertThat(
             CommandRun.output(

@@ -11,6 +11,7 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import java.util.List;
@@ -19,7 +20,7 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * What the model of a run is worth on a whole test file, and what it has cost.
+ * What the packed model of a run is worth on a whole test file, and what it has cost.
  *
  * @param metric R² for a number, AUC for two classes, macro F1 if one class has the majority and
  *     another is rare, and otherwise accuracy
@@ -56,22 +57,24 @@ record TableScore(
       Function<TrainedModel, Map<Integer, SiteScores>> sites) {
     TrainingPlan run = result.run();
     RunModel last = result.model();
-    TrainedModel model =
-        CompactModel.of(
-            new TrainedModel(
-                run.id(),
-                last.round(),
-                last.maskVersion(),
-                run.architecture(),
-                run.loss(),
-                run.dataSpec(),
-                last.mask(),
-                last.parameters(),
-                "",
-                run.logitOffsets()));
+    TrainedModel rounded =
+        DeviceBudget.of(run.definition())
+            .rounded(
+                new TrainedModel(
+                    run.id(),
+                    last.round(),
+                    last.maskVersion(),
+                    run.architecture(),
+                    run.loss(),
+                    run.dataSpec(),
+                    last.mask(),
+                    last.parameters(),
+                    "",
+                    run.logitOffsets()));
+    TrainedModel model = CompactModel.of(rounded);
     try (Evaluator evaluator = run.evaluator()) {
       Metrics metrics =
-          evaluator.evaluate(last.parameters(), last.mask(), run.preprocess(test)).metrics();
+          evaluator.evaluate(rounded.parameters(), last.mask(), run.preprocess(test)).metrics();
       return new TableScore(
           metric(metrics),
           score(metric(metrics), metrics),

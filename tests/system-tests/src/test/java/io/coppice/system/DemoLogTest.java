@@ -100,7 +100,8 @@ class DemoLogTest {
       anExportedModelPredictsAsThatOfTheLog(data);
       assertThat(trained.out())
           .containsPattern(
-              "ONNX file +" + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
+              "ONNX file, 8-bit weights +"
+                  + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
 
       writeAnUnreadableSubmission();
       CommandRun undisturbed = onLog("audit", "verify");
@@ -336,13 +337,17 @@ class DemoLogTest {
     Files.delete(predictions);
 
     Path onnx = temporary.resolve("model.ONNX");
-    CommandRun run = export(onnx);
+    CommandRun run = export(onnx, "--data=" + data);
     assertThat(run.out().lines())
         .first()
         .asString()
         .contains("after round 1: lenet5, mask 1, density 0.");
     assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
-    CommandRun alone = CommandRun.of(with(predict, "--model=" + onnx));
+    assertThat(run.out()).contains("rounded to 8 bits, the file has accuracy");
+
+    Path exact = temporary.resolve("exact.onnx");
+    assertThat(export(exact, "--float").out()).doesNotContain("rounded");
+    CommandRun alone = CommandRun.of(with(predict, "--model=" + exact));
     assertThat(alone.exitCode()).isZero();
     assertThat(Files.readAllLines(predictions)).isEqualTo(expected);
 
@@ -354,13 +359,11 @@ class DemoLogTest {
             .filter(cells -> cells[1].equals(cells[2]))
             .count();
     String accuracy = String.format(Locale.ROOT, "accuracy %.4f", right / (expected.size() - 1.0));
-    run =
-        CommandRun.of(
-            "model", "export", "--model=" + onnx, "--out=" + c, "--int8", "--data=" + data);
+    run = CommandRun.of("model", "export", "--model=" + exact, "--out=" + c, "--data=" + data);
     assertThat(run.out())
         .containsPattern(
             "my_digits_predict.. needs [0-9.]+ kB of flash for constants, .* kB of RAM")
-        .contains("before rounding, " + accuracy);
+        .contains("the exact model has " + accuracy);
     assertThat(c).content().contains("typedef signed char", "int my_digits_predict(");
 
     Path first = temporary.resolve("first.onnx");

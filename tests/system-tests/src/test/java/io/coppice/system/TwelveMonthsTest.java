@@ -341,7 +341,7 @@ class TwelveMonthsTest extends CoalitionStory {
         .await("run tumours-11, which trains on your data, with differential privacy (epsilon 8)");
     assertThat(command("run status tumours-11")).contains("epsilon 8 of 8 is spent");
     assertThat(command("run show tumours-11")).contains("at most 80 % of the time");
-    assertThat(command("result tumours-11 --out", operator.file("noisy")))
+    assertThat(command("result tumours-11 --float --out", operator.file("noisy")))
         .contains("Trained with differential privacy")
         .doesNotContain("Warning");
     assertThat(operator.file("noisy/model.onnx.card.html"))

@@ -5,25 +5,20 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
-import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.LoggedModel;
 import io.coppice.console.common.Subcommand;
-import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.engine.nn.Shape;
 import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -33,8 +28,6 @@ import picocli.CommandLine.Option;
 /** {@code coppice model export}. */
 @Command(name = "export", mixinStandardHelpOptions = true, sortOptions = false)
 final class ModelExportCommand extends Subcommand {
-
-  private static final Shape DIGIT = new Shape(1, 28, 28);
 
   @Mixin private ModelOption chosen;
 
@@ -47,8 +40,7 @@ final class ModelExportCommand extends Subcommand {
   @Option(names = "--bare")
   private boolean bare;
 
-  @Option(names = "--int8")
-  private boolean int8;
+  @Mixin private PrecisionOption precision;
 
   @Option(names = "--unknown")
   private boolean unknown;
@@ -64,10 +56,11 @@ final class ModelExportCommand extends Subcommand {
     if (!isC && !file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
       throw UserError.badInput("--out is " + file + "; its name must end in .onnx or .c.");
     }
-    for (String option : isC ? List.of("--bare", "--unknown") : List.of("--int8", "--model")) {
-      if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
-        throw UserError.badInput("%s is not for %s files.", option, isC ? ".c" : ".onnx");
-      }
+    if (isC && (bare || unknown)) {
+      throw UserError.badInput("%s is not for .c files.", bare ? "--bare" : "--unknown");
+    }
+    if (chosen.file().map(OnnxFile::real).equals(Optional.of(OnnxFile.real(file)))) {
+      throw UserError.badInput("--out and --model are both %s; write to another file.", file);
     }
     if (isC && !name().matches("[A-Za-z]\\w*")) {
       throw UserError.badInput(
@@ -82,34 +75,29 @@ final class ModelExportCommand extends Subcommand {
       throw UserError.badInput(
           "--unknown needs the last model of a pretrained photo network, and test photos of its classes in --data.");
     }
-    ModelCard card = unknown ? found : found.with(Optional.empty());
+    ModelCard card = precision.applyTo(unknown ? found : found.with(Optional.empty()));
     TrainedModel model = card.model();
-    own.ifPresent(samples -> UserError.reading("--data", () -> card.testOn(samples, false)));
+    Optional<String> score =
+        own.map(samples -> UserError.reading("--data", () -> card.testOn(samples, false)));
+    if (own.isEmpty() && chosen.file().isEmpty()) {
+      PrecisionOption.testRounding(card, chosen.directory(), out);
+    }
     TrainedModel written = fullSize ? model : CompactModel.of(model);
     try {
       String result = isC ? writeC(written) : writeOnnx(written);
       LoggedModel.describe(model, out);
       model.privacy().lines().forEach(out::println);
       out.println(result);
-      if (!isC && !fullSize) {
-        OnnxFile.adviceOnSize(written, card.budget().isSet()).ifPresent(out::println);
+      if (score.isPresent()) {
+        own.get()
+            .preprocessToPredict(model.data(), model.architecture().stack().input())
+            .notes()
+            .forEach(err::println);
+        out.printf("On %s: %s.%n", data, score.get());
       }
-      // The card's own warning is about the compact file.
-      if (!isC
-          && fullSize
-          && Files.size(file) > card.budget().maxBytes()
-          && card.budget().holds(model)) {
-        card.warn(
-            Diagnostic.warning(
-                "over-budget",
-                "This file does not fit %s; without --full-size, it would.",
-                card.budget().options()));
-      }
-      List<Diagnostic> warnings = card.warnings();
-      if (int8) {
-        card.warn(
-            Diagnostic.warning(
-                "quantised-after-test", "The weights were rounded to 8 bits after these tests."));
+      card.rounding().ifPresent(out::println);
+      if (!isC) {
+        PrecisionOption.overBudget(card, file).ifPresent(card::warn);
       }
       out.printf("%s is its model card.%n", card.writeBeside(file));
       if (unknown) {
@@ -119,7 +107,7 @@ final class ModelExportCommand extends Subcommand {
                 "%s lets the model answer 'unknown'. Its class means and covariance can show which photos the partners have used, so share it only with their consent.",
                 NoveltyDetector.beside(file)));
       }
-      warnings.forEach(out::println);
+      card.warnings().forEach(out::println);
     } catch (IllegalArgumentException e) {
       throw UserError.badInput(e, e.getMessage());
     } catch (IOException e) {
@@ -137,30 +125,10 @@ final class ModelExportCommand extends Subcommand {
   }
 
   private String writeC(TrainedModel model) throws IOException {
-    CFile code = new CFile(model, int8);
-    String tested = test(model, code.model());
+    CFile code = new CFile(model);
     WholeFile.write(file, part -> Files.writeString(part, code.text(name())));
     return String.format(
-        "%s: %s_predict() needs %s of flash for constants, about 1 kB for code, and %s of RAM.%n%s",
-        file, name(), Figures.bytes(code.constantBytes()), Figures.bytes(code.ramBytes()), tested);
-  }
-
-  private String test(TrainedModel model, TrainedModel rounded) {
-    Shape input = model.architecture().stack().input();
-    if (data == null
-        && !(input.equals(DIGIT)
-            && model.data().classes().equals(DataSpec.numbered(10).classes()))) {
-      return "Its accuracy is not tested; name test data with --data.";
-    }
-    Path path = data != null ? data : CoppiceHome.resolve("data", "mnist");
-    Dataset read = UserError.reading("--data", () -> Datasets.open(path, Split.TEST));
-    Dataset samples = UserError.reading("--data", () -> read.preprocess(model.data(), input));
-    samples.notes().forEach(err::println);
-    return String.format(
-        "On %s of %s: %s%s.",
-        Figures.count(samples.size(), "sample"),
-        data != null ? data : "the digits that come with Coppice",
-        new Predictions(rounded, read).score(),
-        int8 ? "; before rounding, " + new Predictions(model, read).score() : "");
+        "%s: %s_predict() needs %s of flash for constants, about 1.5 kB for code, and %s of RAM with its input.",
+        file, name(), Figures.bytes(code.constantBytes()), Figures.bytes(code.ramBytes()));
   }
 }

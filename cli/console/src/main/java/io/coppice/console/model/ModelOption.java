@@ -1,5 +1,6 @@
 package io.coppice.console.model;
 
+import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -50,6 +51,10 @@ final class ModelOption {
     return Optional.ofNullable(source.model).map(model -> model.file);
   }
 
+  Optional<Path> directory() {
+    return source.directory();
+  }
+
   ModelCard read() throws Exception {
     return read(Optional.empty());
   }
@@ -86,15 +91,26 @@ final class ModelOption {
 
   /** Adds what a demo has learned from its test photos. */
   private ModelCard withDemoPhotos(ModelCard card) {
-    Optional<ModelCard> kept =
-        source
-            .directory()
-            .map(directory -> Demo.photoModel(directory, card.model().run()))
-            .filter(Files::exists)
-            .map(file -> UserError.reading("--dir", () -> ModelCard.readWithKnown(file)))
-            .filter(stored -> stored.model().round() == card.model().round());
+    Optional<ModelCard> kept = directory().flatMap(demo -> keptBy(demo, card));
     kept.map(stored -> stored.json().get(PhotoChecks.BRIGHTNESS))
         .ifPresent(value -> card.json().set(PhotoChecks.BRIGHTNESS, value));
     return card.with(kept.flatMap(ModelCard::known));
+  }
+
+  /** The packed model that a demo has written, if it is from the same run and round as a card. */
+  static Optional<ModelCard> keptBy(Path demo, ModelCard card) {
+    Path file = Demo.modelFile(demo, card.model().run());
+    try {
+      return Optional.of(file)
+          .filter(Files::exists)
+          .map(ModelCard::readWithKnown)
+          .filter(stored -> stored.model().round() == card.model().round());
+    } catch (DataFormatException e) {
+      throw UserError.badInput(
+          e,
+          "--dir: %s The log still has the model, so you may delete %s.",
+          e.getMessage(),
+          file.getParent());
+    }
   }
 }

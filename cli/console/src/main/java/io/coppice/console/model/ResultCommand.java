@@ -33,6 +33,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -48,6 +49,8 @@ public final class ResultCommand extends Subcommand {
 
   @Option(names = "--out", paramLabel = "DIR")
   private Path target;
+
+  @Mixin private PrecisionOption precision;
 
   @ArgGroup(exclusive = true)
   private LogOption.Either log = new LogOption.Either();
@@ -99,22 +102,29 @@ public final class ResultCommand extends Subcommand {
       TrainedModel model = recompute(open, run, view.resultRound());
       Path file = directory.resolve("model.onnx");
       ModelCard card =
-          ModelCard.of(model, open.log(), view)
+          precision
+              .applyTo(ModelCard.of(model, open.log(), view))
               .verified("The whole run was recomputed from its signed updates.");
       verified.origin().ifPresent(text -> card.warn(Diagnostic.warning("unverified-start", text)));
       verified.run().growingSums().ifPresent(card::warn);
       Optional<String> score = own.map(samples -> card.testOn(samples, false));
+      if (own.isEmpty()) {
+        PrecisionOption.testRounding(card, log.directory(), out);
+      }
       Path page = card.write(file);
       out.printf(
-          "%s: the best %smodel, %s%s, %s.%n",
+          "%s: the best %smodel, %s, %s.%n",
           file,
           model.mask().density() < 1 ? "pruned " : "",
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
-          verdict(best),
           view.size(model.mask().density()));
-      if (best.flatMap(RoundProgress::verdict).isPresent()) {
-        out.println("That test score is as reported; the log cannot prove it.");
-      }
+      card.rounding().ifPresent(out::println);
+      best.flatMap(RoundProgress::verdict)
+          .ifPresent(
+              verdict ->
+                  out.printf(
+                      "The run's test gave the exact model %s. That test score is as reported; the log cannot prove it.%n",
+                      verdict.withBaseline()));
       out.println(card.needs());
       view.validatedResult().ifPresent(out::println);
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
@@ -122,6 +132,8 @@ public final class ResultCommand extends Subcommand {
       run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
       score.ifPresent(
           text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
+      card.roundingLoss().ifPresent(out::println);
+      PrecisionOption.overBudget(card, file).ifPresent(out::println);
       card.rareClasses().forEach(out::println);
       assess(view);
     }

@@ -88,7 +88,7 @@ final class RunWatchCommand extends Subcommand {
     out.flush();
     try {
       TrainedModel model = TrainedModels.of(log, view.run(), TrainedModels.best(log, view));
-      out.println(ModelCard.of(model, log, view).needs());
+      out.println(ModelCard.of(model, log, view).rounded().needs());
     } catch (IllegalArgumentException | UserError _) {
       // It has no compact form, or the run is archived. 'coppice result' says so.
     }

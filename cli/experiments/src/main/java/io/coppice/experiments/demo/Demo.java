@@ -14,8 +14,6 @@ import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
-import io.coppice.learning.export.CompactModel;
-import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.planner.Overrides;
@@ -26,7 +24,6 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
-import io.coppice.run.Footprint;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
@@ -189,13 +186,11 @@ public record Demo(
       Summary summary = Summary.of(view, model);
       summary.print(view, out, details);
       ObjectNode json = summary.json(view, data.toString());
-      ModelCard card = ModelCard.of(model, log, view);
-      describeModel(defined, card, json);
+      ModelCard card = ModelCard.of(model, log, view).rounded();
+      defined.algorithm().remarks(defined, model).forEach(remark -> out.println(remark.text()));
       card.rareClasses().forEach(out::println);
       verify(log, defined);
-      if (defined.algorithm().solvesHead()) {
-        keepPhotoModel(log, view, model, data.test());
-      }
+      keepModel(tested(log, view, card, data.test()), json);
       if (isDetailed && !data.trainBySite().isEmpty()) {
         say("%nEach site adapts the model to its data, and trains alone for comparison ...");
         SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
@@ -269,41 +264,43 @@ public record Demo(
     }
   }
 
-  private void describeModel(TrainingPlan run, ModelCard card, ObjectNode json) {
-    TrainedModel model = card.model();
-    run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
-    try {
-      Footprint needed = Footprint.of(model);
-      json.put("onnxBytes", needed.bytes()).put("multiplications", needed.macs());
-      out.println(card.needs());
-      OnnxFile.adviceOnSize(CompactModel.of(model), card.budget().isSet()).ifPresent(out::println);
-    } catch (IllegalArgumentException e) {
-      out.println(
-          Diagnostic.warning(
-              "no-compact-model", "The model has no compact ONNX file: %s", e.getMessage()));
-    }
-  }
-
-  /** Where a demo keeps a photo model, with what only its data can tell. */
-  public static Path photoModel(Path directory, String run) {
+  /** Where a demo keeps its packed model, with what only its data can tell. */
+  public static Path modelFile(Path directory, String run) {
     return directory.resolve("models").resolve(run).resolve("model.onnx");
   }
 
-  private void keepPhotoModel(EventLog log, RunView view, TrainedModel model, Dataset test) {
-    ModelCard card = ModelCard.of(model, log, view);
+  private ModelCard tested(EventLog log, RunView view, ModelCard card, Dataset test) {
+    if (!card.hasSolvedHead()) {
+      card.testRounding(test);
+      return card;
+    }
     try {
       card.testOn(test, true);
-      Optional<long[]> sum = RunModels.sum(model.round(), log, view.run());
-      card = sum.isPresent() ? card.knowing(view.run(), sum.get(), test, true) : card;
+      return RunModels.sum(card.model().round(), log, view.run())
+          .map(sum -> card.knowing(view.run(), sum, test, true))
+          .orElse(card);
     } catch (IllegalArgumentException e) {
       out.println(
           Diagnostic.warning(
               "no-novelty-detector", "The model cannot answer 'unknown': %s", e.getMessage()));
+      return card;
     }
-    Path file = photoModel(directory, model.run());
+  }
+
+  private void keepModel(ModelCard card, ObjectNode json) {
+    Path file = modelFile(directory, card.model().run());
     try {
+      out.println(card.needs());
+      card.rounding().ifPresent(out::println);
+      card.roundingLoss().ifPresent(out::println);
       Files.createDirectories(file.getParent());
       card.write(file);
+      json.put("onnxBytes", Files.size(file))
+          .set("multiplications", card.json().get("multiplications"));
+    } catch (IllegalArgumentException e) {
+      out.println(
+          Diagnostic.warning(
+              "no-compact-model", "The model has no compact ONNX file: %s", e.getMessage()));
     } catch (IOException e) {
       throw UserError.failed(e, "%s cannot be written: %s", file, e.getMessage());
     }

@@ -129,7 +129,7 @@ record Summary(
             bytes(bytesUp), bytes(bytesDown), clock(seconds));
     if (!savings.rows().isEmpty()) {
       out.println();
-      row(out, "What pruning saved", List.of("this run", "unpruned", "ratio"));
+      row(out, savings.title(), List.of("this run", "unpruned", "ratio"));
       savings.rows().forEach(row -> row(out, row.name(), row.texts()));
       details.println(savings.note());
       out.println();
@@ -166,6 +166,6 @@ record Summary(
   }
 
   private static void row(PrintWriter out, String what, List<String> cells) {
-    out.printf("%-28s %14s %14s %8s%n", what, cells.get(0), cells.get(1), cells.get(2));
+    out.printf("%-28s %14s %14s    %s%n", what, cells.get(0), cells.get(1), cells.get(2));
   }
 }

@@ -147,26 +147,6 @@ public final class LayerStack {
     return sum;
   }
 
-  /**
-   * The most values that a prediction holds at once: the input and output of a layer, and what its
-   * branches need. Activations and normalisations work in place.
-   */
-  public long peakValues() {
-    long peak = input().size();
-    for (int i = 0; i < layers.size(); i++) {
-      long both = (long) input(i).size() + output(i).size();
-      if (layers.get(i) instanceof LayerSpec.Branching block) {
-        for (LayerStack branch : block.stacks(input(i))) {
-          peak = Math.max(peak, Math.max(both, input(i).size() + branch.peakValues()));
-        }
-      } else if (layers.get(i) instanceof LayerSpec.Weighted
-          || input(i).size() != output(i).size()) {
-        peak = Math.max(peak, both);
-      }
-    }
-    return peak;
-  }
-
   /** Multiplications of the convolutions and linear layers per sample, with zeros included. */
   public long multiplications() {
     long sum = 0;

@@ -5,14 +5,12 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
 import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterTensor;
-import io.coppice.engine.nn.LayerSpec;
-import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.DeviceBudget;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.MaskPublished;
@@ -27,10 +25,15 @@ import java.util.function.LongFunction;
  * What pruning has saved, against the same rounds, agents and encodings without it. So quantisation
  * does not count as a gain. It says nothing about accuracy, which only a second run can compare.
  *
+ * @param title of the table; it names a cost if any figure has grown
  * @param rows none if the run prunes nothing
  * @param note on what was counted, in sentences
  */
-public record PruningSavings(List<Row> rows, String note) {
+public record PruningSavings(String title, List<Row> rows, String note) {
+
+  /** Qualifies a count of multiplications where single weights are pruned. */
+  public static final String ABOUT_ZEROS =
+      "Coppice and its C export skip pruned weights; ONNX runtimes multiply the zeros, too.";
 
   /** A network that is cut early has no trained larger model to compare with. */
   public static final String ABOUT_ACCURACY =
@@ -44,10 +47,17 @@ public record PruningSavings(List<Row> rows, String note) {
   public record Row(String name, long pruned, long unpruned, List<String> texts) {
 
     private static Row of(String name, long pruned, long unpruned, LongFunction<String> text) {
-      String ratio = Figures.decimals((double) pruned / unpruned, 2);
+      String ratio =
+          Figures.decimals((double) pruned / unpruned, 2)
+              + (isCost(pruned, unpruned) ? " (a cost)" : "");
       return new Row(
           name, pruned, unpruned, List.of(text.apply(pruned), text.apply(unpruned), ratio));
     }
+  }
+
+  /** Whether the ratio is above 1 in its two decimals. */
+  private static boolean isCost(long pruned, long unpruned) {
+    return pruned > 1.005 * unpruned;
   }
 
   /** Bytes of all agents and keepers. */
@@ -67,19 +77,21 @@ public record PruningSavings(List<Row> rows, String note) {
     List<Row> rows = new ArrayList<>();
     if (!summed(view).isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));
-      model.ifPresent(pruned -> rows.addAll(size(pruned)));
+      DeviceBudget budget = DeviceBudget.of(view.run().definition());
+      model.ifPresent(pruned -> rows.addAll(size(budget.rounded(pruned))));
     }
     boolean hasZeros =
         model
             .filter(pruned -> !UnitPruning.isCut(pruned.architecture(), pruned.mask()))
             .isPresent();
     return new PruningSavings(
+        rows.stream().anyMatch(row -> isCost(row.pruned, row.unpruned))
+            ? "What pruning saved and cost"
+            : "What pruning saved",
         rows,
         "Traffic counts updates, sums and masks, without the ledger and checkpoints. "
             + "Unpruned figures are calculated for the same rounds and quantisation. "
-            + (hasZeros
-                ? "Only Coppice skips single pruned weights; other runtimes multiply the zeros. "
-                : "")
+            + (hasZeros ? ABOUT_ZEROS + " " : "")
             + ABOUT_ACCURACY);
   }
 
@@ -154,33 +166,18 @@ public record PruningSavings(List<Row> rows, String note) {
       String version = CoppiceVersion.read();
       return List.of(
           Row.of(
-              "multiplications per sample",
-              multiplications(compact),
-              multiplications(whole),
+              "multiplications per answer",
+              compact.multiplications(),
+              whole.multiplications(),
               Figures::count),
           Row.of(
-              "ONNX file",
+              "ONNX file, " + model.precision().bits() + "-bit weights",
               OnnxFile.size(compact, version),
               OnnxFile.size(whole, version),
               Figures::bytes));
     } catch (IllegalArgumentException e) {
       return List.of(); // it has no compact form, and the export says why
     }
-  }
-
-  /** The multiplications with active weights in one prediction. */
-  private static long multiplications(TrainedModel model) {
-    long sum = 0;
-    for (LayerStack.Placed placed : model.architecture().stack().parameterised()) {
-      if (placed.layer() instanceof LayerSpec.Weighted layer) {
-        ParameterTensor weights =
-            model.layout().find(layer.name(), ParameterTensor.Role.WEIGHT).orElseThrow();
-        int place = model.layout().prunable().indexOf(weights);
-        long active = place < 0 ? weights.size() : model.mask().kept(place);
-        sum += active * layer.output(placed.input()).positions();
-      }
-    }
-    return sum;
   }
 
   public ObjectNode json() {

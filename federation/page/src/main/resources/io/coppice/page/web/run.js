@@ -269,12 +269,12 @@ function legend({ mask, before }) {
   `;
 }
 
-function savings({ rows = [], note, fault }) {
+function savings({ title = 'What pruning saved', rows = [], note, fault }) {
   if (rows.length === 0 && !fault) return nothing;
   return html`
     <section>
-      <h2>What pruning saved</h2>
-      <div class="wide" tabindex="0" role="region" aria-label="What pruning saved">
+      <h2>${title}</h2>
+      <div class="wide" tabindex="0" role="region" aria-label=${title}>
         <table>
           <thead><tr><td></td><th>this run</th><th>unpruned</th><th>ratio</th></tr></thead>
           <tbody>${rows.map(({ name, texts }) => html`<tr><th>${name}</th>${texts.map((text) => html`<td>${text}</td>`)}</tr>`)}</tbody>

@@ -12,6 +12,7 @@ import io.coppice.common.Shell;
 import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
+import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RunView;
 import java.io.StringReader;
 import java.util.ArrayList;
@@ -85,6 +86,9 @@ final class CardPage {
   private static String caveat(JsonNode card) {
     return "The operator or the agents measured these results; an audit cannot verify them."
         + (card.at("/public/choseRound").asBoolean() ? " " + RunView.CHOSEN_BY_SCORE : "")
+        + (card.has(Rounding.BITS)
+            ? " They describe the exact model, before its weights were rounded."
+            : "")
         + (card.has("adapted") ? " They describe the common model, before it was adapted." : "")
         + (card.at("/public/prunedSince").asBoolean()
             ? " The model was pruned once more after this test."
@@ -125,12 +129,17 @@ final class CardPage {
         size(card),
         new Fact("Device budget", ModelCard.budget(card).options()),
         new Fact("File size", Figures.bytes(card.path("bytes").asLong())),
+        new Fact("Rounding", Rounding.describe(card).orElse("")),
         new Fact(
             "Multiplications",
-            Figures.count(card.path("multiplications").asLong()) + " per answer"),
+            Figures.count(card.path("multiplications").asLong())
+                + " per answer"
+                + (card.path("sparse").asBoolean() ? ". " + PruningSavings.ABOUT_ZEROS : "")),
         new Fact(
             "RAM",
-            "about " + Figures.bytes(card.path("ramBytes").asLong()) + ", without the weights"),
+            card.has("ramBytes")
+                ? Figures.bytes(card.get("ramBytes").asLong()) + " as C code, with its input"
+                : ""),
         new Fact(
             "Time per answer",
             millis + " ms or less with Coppice, on the machine that wrote this card"),
@@ -177,7 +186,14 @@ final class CardPage {
             row -> new Row(name(row), map(row.path("texts"), JsonNode::asText)));
     return rows.isEmpty()
         ? List.of()
-        : List.of(Map.of("note", savings.path("note").asText(), "rows", rows));
+        : List.of(
+            Map.of(
+                "title",
+                savings.path("title").asText("What pruning saved"),
+                "note",
+                savings.path("note").asText(),
+                "rows",
+                rows));
   }
 
   private static String trainer(JsonNode trainer) {

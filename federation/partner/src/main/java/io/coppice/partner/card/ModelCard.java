@@ -19,11 +19,14 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.inference.Model;
 import io.coppice.inference.PhotoChecks;
 import io.coppice.learning.blend.Blender;
+import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.RoundedModel;
 import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
 import io.coppice.protocol.log.EventLog;
@@ -59,8 +62,13 @@ import java.util.stream.Stream;
  * @param json as in docs/model-files.md; the methods add to it
  * @param known lets a photo model answer "unknown". It can show which photos were used, so it has a
  *     file of its own
+ * @param exact the model before it was {@linkplain #rounded rounded}, if that is at hand
  */
-public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDetector> known) {
+public record ModelCard(
+    TrainedModel model,
+    ObjectNode json,
+    Optional<NoveltyDetector> known,
+    Optional<TrainedModel> exact) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern THRESHOLD = Pattern.compile("(.+)=(\\d*\\.?\\d+)");
@@ -87,7 +95,10 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     json.putArray("input").add(network.channels()).add(network.height()).add(network.width());
     json.putArray("warnings");
     json.put("blendable", Blender.canBlend(model));
-    return new ModelCard(model, json, Optional.empty());
+    if (model.precision() != Precision.FLOAT32) {
+      json.put(Rounding.BITS, model.precision().bits());
+    }
+    return new ModelCard(model, json, Optional.empty(), Optional.empty());
   }
 
   /** The card of a run's model. */
@@ -164,13 +175,68 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     if (budget.maxMacs() != DeviceBudget.UNLIMITED) {
       json.put("maxMacs", budget.maxMacs());
     }
-    if (!budget.holds(model)) {
+    if (budget.isSet() && !budget.holds(budget.rounded(model))) {
       warn(
           Diagnostic.warning(
               "over-budget",
               "This model does not fit %s, because it is from before the last pruning.",
               budget.options()));
     }
+  }
+
+  /** Returns the card of the model that a packed file holds. Later tests score that model. */
+  public ModelCard rounded() {
+    TrainedModel rounded = budget().rounded(model);
+    if (rounded.precision() == model.precision()) {
+      return this;
+    }
+    ObjectNode changed = json.deepCopy().put(Rounding.BITS, rounded.precision().bits());
+    changed.remove(List.of("own", "joining", "secondsPerAnswer")); // figures of the exact model
+    return new ModelCard(
+        rounded, changed, known, json.has(Rounding.BITS) ? exact : Optional.of(model));
+  }
+
+  /** Returns the card of a file in float32. That does not undo an earlier rounding. */
+  public ModelCard asFloat() {
+    return new ModelCard(RoundedModel.of(model, Precision.FLOAT32), json, known, exact);
+  }
+
+  /**
+   * Scores a rounded model and the exact one on its run's test data. Nothing happens without the
+   * exact model, or without labels.
+   *
+   * @throws IllegalArgumentException if the data do not fit the model
+   */
+  public void testRounding(Dataset data) {
+    testRounding(new Predictions(model, data), data, true);
+  }
+
+  private void testRounding(Predictions answers, Dataset data, boolean isUnseen) {
+    if (exact.isPresent() && answers.labelled().length > 0) {
+      Rounding.write(answers, new Predictions(exact.get(), data), isUnseen, json);
+    }
+  }
+
+  /** Copies the scores of {@link #testRounding} from another card of the same rounded model. */
+  public void copyRoundingTest(ModelCard tested) {
+    if (tested.json.has(Rounding.TEST) && tested.model.precision() == model.precision()) {
+      json.set(Rounding.TEST, tested.json.get(Rounding.TEST));
+    }
+  }
+
+  /** What rounding has cost, in a sentence; empty for an exact model. */
+  public Optional<String> rounding() {
+    return Rounding.describe(json);
+  }
+
+  /** Warns if rounding has cost more than 0.01 in a test. */
+  public Optional<Diagnostic> roundingLoss() {
+    return Rounding.warning(json);
+  }
+
+  /** Removes all scores on the owner's data, so that others may see the card. */
+  public void removeOwnScores() {
+    json.remove(List.of("own", "joining", Rounding.TEST));
   }
 
   /** The class shares that the run's class weights assume. They need not be the true ones. */
@@ -209,23 +275,35 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   /** What the model needs of a device, in sentences. It takes a moment to measure the time. */
   public String needs() {
     measure();
-    return "The model needs %s as ONNX, about %s of RAM, and %s per answer (%s ms here).%s"
+    return "The model needs %s as ONNX, and %s per answer (%s ms here).%s%s%s"
         .formatted(
             Figures.bytes(Footprint.of(model).bytes()),
-            Figures.bytes(json.path("ramBytes").asLong()),
             Figures.count(json.path("multiplications").asLong(), "multiplication"),
             Figures.digits(1000 * json.path("secondsPerAnswer").asDouble(), 2),
             budget().isSet()
                 ? " That %s %s."
                     .formatted(budget().holds(model) ? "fits" : "does NOT fit", budget().options())
+                : "",
+            json.has("ramBytes")
+                ? " In C, it needs %s of RAM, with its input."
+                    .formatted(Figures.bytes(json.get("ramBytes").asLong()))
+                : "",
+            json.path("sparse").asBoolean()
+                ? System.lineSeparator() + PruningSavings.ABOUT_ZEROS
                 : "");
   }
 
   private void measure() {
     if (!json.has("secondsPerAnswer")) {
       json.put("secondsPerAnswer", secondsPerAnswer());
-      long values = CompactModel.of(model).architecture().stack().peakValues();
-      json.put("multiplications", Footprint.macs(model)).put("ramBytes", Float.BYTES * values);
+      TrainedModel compact = CompactModel.of(model);
+      json.put("multiplications", compact.multiplications())
+          .put("sparse", compact.mask().density() < 1);
+      try {
+        json.put("ramBytes", new CFile(compact).ramBytes());
+      } catch (IllegalArgumentException _) {
+        json.remove("ramBytes"); // it has no C code
+      }
     }
   }
 
@@ -266,7 +344,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       Path real = file.toRealPath(); // a link may change between the two files
       if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
           && json.path("sha256").asText().equals(digest(real))) {
-        return new ModelCard(OnnxFile.read(real), json, Optional.empty());
+        return new ModelCard(OnnxFile.read(real), json, Optional.empty(), Optional.empty());
       }
       return of(OnnxFile.read(file))
           .warn(
@@ -340,12 +418,12 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   public ModelCard adapted(TrainedModel own) {
     ObjectNode changed = json.deepCopy().put("adapted", true).put("differentialPrivacy", false);
     changed.put("privacy", own.privacy()).remove("secondsPerAnswer");
-    return new ModelCard(own, changed, known);
+    return new ModelCard(own, changed, known, Optional.empty());
   }
 
   /** Returns a copy with other known photos, or without any. */
   public ModelCard with(Optional<NoveltyDetector> photos) {
-    return new ModelCard(model, json, photos);
+    return new ModelCard(model, json, photos, exact);
   }
 
   /**
@@ -409,6 +487,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     int[] labelled = answers.labelled();
     checkArgument(labelled.length > 0, "No sample has a label that the model knows.");
     Results.write(answers, model, json.putObject("own").put("unseen", isUnseen));
+    testRounding(answers, data, isUnseen);
     if (data.areResizable()) {
       json.put(PhotoChecks.BRIGHTNESS, PhotoChecks.brightness(model, answers.inputs()));
     }
@@ -435,30 +514,38 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** Origin and quality, in one sentence. */
   public String summary() {
-    String auc =
-        test().has("auc") ? "AUC " + Figures.decimals(test().get("auc").asDouble(), 2) + ", " : "";
-    String score =
-        test().has("accuracy")
-            ? auc + "accuracy " + CardPage.estimate(test().get("accuracy"))
-            : "mean absolute error " + CardPage.estimate(test().path("meanAbsoluteError"));
     return "Model of run %s, %s%s%s."
         .formatted(
             model.run(),
             model.round() < 0 ? "before its first round" : "after round " + model.round(),
             json.has("blend") ? ", blended with its owner's models" : "",
-            test().has("accuracy") || test().has("meanAbsoluteError")
-                ? ": %s on %s%s%s"
-                    .formatted(
-                        score,
-                        Figures.count(test().path("samples").asInt(), "test sample")
-                            + (test().has("unseen") ? "" : " (as reported)"),
-                        test().path("choseRound").asBoolean()
-                            ? ", which were also used to choose the round"
-                            : "",
-                        json.has("adapted") && !test().has("unseen")
-                            ? ", measured before it was adapted"
-                            : "")
-                : "");
+            test().has("accuracy") || test().has("meanAbsoluteError") ? ": " + score() : "");
+  }
+
+  /** The score of the file. If only that of an earlier model is known, the text says so. */
+  private String score() {
+    JsonNode test = test();
+    String auc =
+        test.has("auc") ? "AUC " + Figures.decimals(test.get("auc").asDouble(), 2) + ", " : "";
+    String score =
+        (test.has("accuracy")
+                ? auc + "accuracy " + CardPage.estimate(test.get("accuracy"))
+                : "mean absolute error " + CardPage.estimate(test.path("meanAbsoluteError")))
+            + " on "
+            + Figures.count(test.path("samples").asInt(), "test sample");
+    if (test.has("unseen")) {
+      return score;
+    }
+    String chose =
+        test.path("choseRound").asBoolean() ? ", which were also used to choose the round" : "";
+    String reported = score + " (as reported)" + chose;
+    if (json.has("adapted")) {
+      return reported + ", measured before it was adapted";
+    }
+    if (json.path(Rounding.TEST).path("unseen").asBoolean()) {
+      return Rounding.score(json.get(Rounding.TEST)) + chose;
+    }
+    return reported + (json.has(Rounding.BITS) ? ", measured before its weights were rounded" : "");
   }
 
   /** What speaks against the model. */
@@ -470,7 +557,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
                         Diagnostic.warning(
                             json.path("warningCodes").path(i).asText("other"),
                             json.get("warnings").get(i).asText())),
-            rareClasses().stream())
+            Stream.concat(roundingLoss().stream(), rareClasses().stream()))
         .toList();
   }
 
@@ -540,7 +627,12 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
     WholeFile.write(page, part -> Files.writeString(part, html));
     if (known.isPresent()) {
-      WholeFile.writeSecret(NoveltyDetector.beside(file), known.get().toJson());
+      WholeFile.writeSecret(
+          NoveltyDetector.beside(file),
+          known
+              .get()
+              .forRounded(model.architecture().stack(), model.mask().appliedTo(model.parameters()))
+              .toJson());
     } else {
       WholeFile.delete(NoveltyDetector.beside(file)); // of the model that was there before
     }

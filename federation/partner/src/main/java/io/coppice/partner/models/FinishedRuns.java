@@ -224,7 +224,7 @@ final class FinishedRuns {
       sayNoGain(run);
       return;
     }
-    ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view);
+    ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view).rounded();
     if (!card.budget().holds(card.model())) {
       say.accept(
           Diagnostic.info(

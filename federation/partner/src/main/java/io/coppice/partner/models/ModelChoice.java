@@ -100,6 +100,7 @@ record ModelChoice(
                     .formatted(best.orElseThrow(), name, objection.get())
                 : promote(name, isOutgrown)));
     store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
+    common.roundingLoss().ifPresent(say);
     common.rareClasses().forEach(say);
     return name;
   }

@@ -447,7 +447,7 @@ public record ModelStore(PartnerHome home) {
       Path copy = directory.get().resolve(MODEL);
       ModelCard card = ModelCard.read(model.get()).with(Optional.empty());
       if (!withAdapted) {
-        card.json().remove(List.of("own", "joining"));
+        card.removeOwnScores();
       }
       WholeFile.write(
           copy,

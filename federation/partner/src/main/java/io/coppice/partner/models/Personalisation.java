@@ -133,7 +133,8 @@ public record Personalisation(
   private record Tested(Dataset samples, boolean isUnseen) {}
 
   /**
-   * Adapts a run's model, and compares it with what the partner can do alone.
+   * Adapts a run's model, and compares it with what the partner can do alone. The scores are those
+   * of the packed files.
    *
    * @param initial the parameters that a partner alone would start from
    * @param own training data, as they were read
@@ -148,9 +149,11 @@ public record Personalisation(
       Dataset own,
       Optional<Dataset> test,
       Runnable pause) {
+    DeviceBudget budget = DeviceBudget.of(run.definition());
+    TrainedModel rounded = budget.rounded(common);
     return Blender.canBlend(common)
-        ? blend(DeviceBudget.of(run.definition()), common, own, test, pause)
-        : withoutBlend(run, common, initial, own, test, pause);
+        ? blend(budget, rounded, own, test, pause)
+        : withoutBlend(run, rounded, initial, own, test, pause);
   }
 
   /** The blend is kept, unless test data clearly favour the common model. */

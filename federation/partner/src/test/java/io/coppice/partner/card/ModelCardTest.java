@@ -27,8 +27,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ModelCardTest {
 
@@ -186,5 +189,44 @@ class ModelCardTest {
     assertThat(ModelCard.read(file).notes(late).getLast())
         .asString()
         .contains("belongs to another model");
+  }
+
+  /** Only the small weight of y tells the classes apart, and a large one of x rounds it away. */
+  @ParameterizedTest
+  @CsvSource({"1, 1.0", "1000, 0.5"})
+  void aPackedFileHasItsOwnScoreAndWarnsOfALoss(float large, double accuracy) throws IOException {
+    Architecture network = new Architecture("logistic", 2, 1, 1, 2);
+    List<Feature> columns =
+        Stream.of("x", "y")
+            .<Feature>map(name -> new Feature.Number(name, 0, 1, OptionalDouble.empty()))
+            .toList();
+    TrainedModel exact =
+        new TrainedModel(
+            "any",
+            0,
+            0,
+            network,
+            Loss.SOFTMAX_CROSS_ENTROPY,
+            DataSpec.ofTable(Optional.of("label"), List.of("ill", "well"), columns),
+            Mask.full(network.layout()),
+            new float[] {large, 9, large, 8, 0, 0},
+            "",
+            List.of());
+    Path rows =
+        Files.writeString(
+            directory.resolve("own.csv"), "x,y,label\n" + "0,1,ill\n0,-1,well\n".repeat(10));
+    Path file = directory.resolve("m.onnx");
+    ModelCard card = ModelCard.of(exact).rounded();
+    card.testOn(Datasets.open(rows, Split.TEST), true);
+    card.write(file);
+
+    ModelCard read = ModelCard.read(file);
+    assertThat(read.accuracy()).hasValue(accuracy);
+    assertThat(read.rounding().orElseThrow())
+        .endsWith("the exact model has AUC 1.0000, accuracy 1.0000.");
+    assertThat(read.warnings().toString().contains("--float")).isEqualTo(accuracy < 1);
+    assertThat(read.asFloat().rounding()).isEqualTo(read.rounding());
+    read.removeOwnScores();
+    assertThat(read.json().toString()).doesNotContain("accuracy");
   }
 }

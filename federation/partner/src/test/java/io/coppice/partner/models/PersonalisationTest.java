@@ -8,7 +8,9 @@ import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Loss;
+import io.coppice.learning.export.RoundedModel;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.training.Scores;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.Personalisation.Skipped;
@@ -47,29 +49,33 @@ class PersonalisationTest {
           0);
   private final Mask mask = Mask.full(run.layout());
   private final TrainedModel common =
-      new TrainedModel(
-          "run",
-          9,
-          0,
-          run.architecture(),
-          run.loss(),
-          run.dataSpec(),
-          mask,
-          new float[] {1.5f, 0, -1.5f, 0, 0, 0},
-          "Epsilon is 8.",
-          List.of());
+      RoundedModel.of(
+          new TrainedModel(
+              "run",
+              9,
+              0,
+              run.architecture(),
+              run.loss(),
+              run.dataSpec(),
+              mask,
+              new float[] {1.5f, 0, -1.5f, 0, 0, 0},
+              "Epsilon is 8.",
+              List.of()),
+          Precision.INT8);
   private final TrainedModel blendable =
-      new TrainedModel(
-          "run",
-          9,
-          0,
-          run.architecture(),
-          Loss.SOFTMAX_CROSS_ENTROPY,
-          run.dataSpec(),
-          mask,
-          common.parameters(),
-          "Epsilon is 8.",
-          List.of());
+      RoundedModel.of(
+          new TrainedModel(
+              "run",
+              9,
+              0,
+              run.architecture(),
+              Loss.SOFTMAX_CROSS_ENTROPY,
+              run.dataSpec(),
+              mask,
+              common.parameters(),
+              "Epsilon is 8.",
+              List.of()),
+          Precision.INT8);
   private final Random random = new Random(1);
 
   @TempDir private Path directory;
