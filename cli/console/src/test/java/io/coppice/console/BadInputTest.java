@@ -212,7 +212,7 @@ class BadInputTest {
           predict --model TMP/file --data TMP/data --round 3 | RUN and --round choose a model in a log, but --model names a file with a single model.
           model export --dir TMP --out TMP/m.onnx | --dir TMP has no log of a demo or a comparison.
           model export --dir TMP --out TMP/m.bin  | --out is TMP/m.bin; its name must end in .onnx or .c.
-          model export --model m.onnx --out m.onnx       | write to another file.
+          model export --model m.onnx --out m.onnx       | --out and --model are both m.onnx; write to another file.
           model export --dir TMP --out TMP/m.c --bare | --bare is not for .c files.
           model export --dir TMP --out TMP/7.c    | --out is TMP/7.c; it names a C function, so it must start with a letter, and have only letters, digits, '-' and '_'.
           model export --dir TMP --out TMP        | --out TMP cannot be written: it is a directory.

@@ -484,8 +484,8 @@ class RunViewTest {
     assertThat(rows.get(0).pruned()).isEqualTo(4 * (2 * all + left + 3 * biases));
     assertThat(rows.get(0).unpruned()).isEqualTo(4 * 3 * (all + biases));
     assertThat(rows.get(2).texts()).containsExactly("280", "35,000", "0.01");
-    assertThat(rows.get(3).pruned()).isBetween(4L * left, 4_000L);
-    assertThat(rows.get(3).unpruned()).isGreaterThan(4 * all);
+    assertThat(rows.get(3).pruned()).isBetween((long) left, 4_000L);
+    assertThat(rows.get(3).unpruned()).isBetween((long) all, 2L * all);
     assertThat(
             PruningSavings.of(finished("run", null, right(90, 90, 0.3)), Optional.empty()).rows())
         .isEmpty();
