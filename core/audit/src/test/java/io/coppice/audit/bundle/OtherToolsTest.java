@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -34,7 +35,20 @@ class OtherToolsTest {
         "python3-avro");
     String guide = Files.readString(Repository.file("docs/audit.md"));
     String recipe = guide.replaceFirst("(?s).*?```python\n(.*?)```.*", "$1");
-    Path bundle = Repository.file("core/audit/src/test/resources/bundles/iterative");
+    List<String> shown = new ArrayList<>();
+    try (Stream<Path> bundles =
+        Files.list(Repository.file("core/audit/src/test/resources/bundles"))) {
+      for (Path bundle : bundles.toList()) {
+        shown.addAll(assertShowsDigests(recipe, bundle));
+      }
+    }
+
+    assertThat(shown)
+        .as("digests with a zero byte, at which Avro C cuts them")
+        .anyMatch(line -> line.matches("\\S+ (..)*00.*"));
+  }
+
+  private static List<String> assertShowsDigests(String recipe, Path bundle) throws Exception {
     List<String> expected = new ArrayList<>();
     try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
       TrainingPlan run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
@@ -57,8 +71,6 @@ class OtherToolsTest {
 
     assertThat(new String(python.getInputStream().readAllBytes(), UTF_8).lines())
         .containsExactlyElementsOf(expected);
-    assertThat(expected)
-        .as("digests with a zero byte, at which Avro C cuts them")
-        .anyMatch(line -> line.matches("\\w+ (..)*00.*"));
+    return expected;
   }
 }
