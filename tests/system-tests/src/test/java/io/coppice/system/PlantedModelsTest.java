@@ -165,7 +165,8 @@ class PlantedModelsTest extends CoalitionStory {
         "--run noisy --from third --rounds 1 --set privacy.epsilon=0.1 --set privacy.quorum=3"
             + " --set agents.expected=3 --set privacy.keepers=east,north"
             + " --set training.server-learning-rate=0.000001");
-    for (Machine relying : List.of(west, south)) {
+    // South answers first, because the run ends as soon as west has joined it.
+    for (Machine relying : List.of(south, west)) {
       joins.get(relying).await("Do you rely on these keepers?");
       joins.get(relying).answer("yes");
     }
