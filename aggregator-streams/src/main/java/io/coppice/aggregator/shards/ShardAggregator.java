@@ -338,7 +338,7 @@ public final class ShardAggregator extends TaskProcessor {
 
   /**
    * Checks that the zero aggregate of a dropped round fits into a record. Other aggregates always
-   * fit, because they are no larger than their updates.
+   * fit, because admitted updates have the definition's shard size.
    */
   private void checkRecordSize(RoundClosed closed) throws UnusableRecordException {
     Accumulator zeros = Accumulator.of(closed.getDropped(), 0);

@@ -155,7 +155,7 @@ public final class ShardChecks {
     }
     int count = shard.getValueCount();
     Encoding encoding = LogTensors.encoding(shard.getEncoding());
-    if (count < 1 || !encoding.fits(shard.getValues().remaining(), count)) {
+    if (count < 1 || !encoding.fits(shard.getValues(), count)) {
       return fault(
           RejectReason.WRONG_SHAPE,
           "%d bytes are not %d values in %s.",

@@ -62,9 +62,17 @@ public enum Encoding {
     return write(values, from, count).order(ByteOrder.BIG_ENDIAN);
   }
 
-  /** Whether {@code count} values have that many bytes. */
-  public boolean fits(long bytes, int count) {
-    return count >= 0 && bytes == bytes(count);
+  /** Like {@link #encode}, but {@link #INT8} spends only one bit on each 0 if there are many. */
+  public ByteBuffer encodeSparse(float[] values, int from, int count) {
+    ByteBuffer dense = encode(values, from, count);
+    return this == INT8 ? Quantiser.skipZeros(values, from, count, dense) : dense;
+  }
+
+  /** Whether the remaining bytes have the length of {@code count} values. */
+  public boolean fits(ByteBuffer bytes, int count) {
+    return count >= 0
+        && (bytes.remaining() == bytes(count)
+            || (this == INT8 && Quantiser.isSparse(bytes, count)));
   }
 
   /**
@@ -74,7 +82,7 @@ public enum Encoding {
    * @return one sentence; empty if they are {@code count} values
    */
   public Optional<String> fault(ByteBuffer bytes, int count) {
-    if (!fits(bytes.remaining(), count)) {
+    if (!fits(bytes, count)) {
       return Optional.of(
           String.format("%d bytes are not %d values in %s.", bytes.remaining(), count, this));
     }

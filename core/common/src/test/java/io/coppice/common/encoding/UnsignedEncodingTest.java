@@ -144,7 +144,7 @@ class UnsignedEncodingTest {
   @EnumSource
   void rejectsCountsThatOverflow(Encoding encoding) {
     for (int count : new int[] {-1, Integer.MIN_VALUE, 1 << 30, Integer.MAX_VALUE}) {
-      assertThat(encoding.fits(0, count)).as("%d", count).isFalse();
+      assertThat(encoding.fits(ByteBuffer.allocate(0), count)).as("%d", count).isFalse();
       assertThat(encoding.fault(ByteBuffer.allocate(4), count)).as("%d", count).isPresent();
     }
   }

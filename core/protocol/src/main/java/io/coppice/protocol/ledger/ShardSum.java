@@ -45,8 +45,12 @@ public sealed interface ShardSum {
   ByteBuffer result(RoundClosed closed);
 
   private static ByteBuffer encoded(RoundClosed closed, ShardKind kind, float[] values) {
-    return LogTensors.encoding(LogTensors.aggregateEncoding(closed.getEncoding(), kind))
-        .encode(values, 0, values.length);
+    return LogTensors.encode(
+        LogTensors.aggregateEncoding(closed.getEncoding(), kind),
+        closed.getRound(),
+        values,
+        0,
+        values.length);
   }
 
   /** Whether the sum is out of range, so that its result is zero. Only in private runs. */
