@@ -34,7 +34,7 @@ class Client(NumPyClient):
         self.share, self.shares = share, shares
 
     def fit(self, parameters, config):
-        rate = 0.1 * 0.05 ** (config["round"] / ROUNDS)
+        rate = 0.1 * max(0.98, 0.05 ** (1 / ROUNDS)) ** config["round"]
         return training().train(parameters, self.share, self.shares, config["round"], rate), 1, {}
 
 

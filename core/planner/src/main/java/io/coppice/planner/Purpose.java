@@ -1,7 +1,6 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
-import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
 import static io.coppice.run.settings.Settings.INITIAL_DECIDE_EVERY;
 import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
@@ -10,7 +9,6 @@ import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 
 import io.coppice.run.Algorithm;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 
@@ -52,7 +50,6 @@ public enum Purpose {
     if (purpose == FIRST_DEMO) {
       String quick = "the first demo is short";
       draft.choose(ROUNDS, 50, quick);
-      draft.choose(IMPORTANCE_ROUNDS, ImportanceRounds.LAST_ROUND, quick);
       draft.choose(INITIAL_DECIDE_EVERY, 10, quick);
       draft.choose(EVALUATION_PATIENCE, 0, "a seed always gives the same model");
     } else if (purpose == COMPARISON && !draft.hasDifferentialPrivacy()) {

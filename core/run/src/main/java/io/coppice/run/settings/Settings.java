@@ -68,6 +68,9 @@ public final class Settings {
 
   private static final long MINUTE_MILLIS = 60_000;
 
+  /** With a faster decay of its learning rate, a short run stops learning too early. */
+  private static final double FASTEST_IMAGE_DECAY = 0.98;
+
   /** The fewest neurons in a hidden layer of the network for tables. */
   public static final int MIN_WIDTH = 4;
 
@@ -380,7 +383,7 @@ public final class Settings {
                   "training.learning-rate-decay",
                   FRACTION,
                   "0.980227",
-                  "Factor on the step size from one round to the next; by default steps shrink to 0.005,"
+                  "Factor on the step size from one round to the next; by default steps shrink to 0.005 (images: by at most 0.98),"
                       + " or stay as they are if the first layer is linear or unknown, and there are no ramps")
               .otherwise(Settings::learningRateDecay));
 
@@ -508,7 +511,7 @@ public final class Settings {
               "pruning.max-decrease",
               number("a number from 0 to below 1", x -> x >= 0 && x < 1),
               0.3,
-              "Share of a layer's weights that a decision in round 0 may remove"));
+              "Share of a layer's weights that a decision in round 0 may remove; measured costs may double it, up to 0.5"));
 
   public static final Setting<Double> HALF_LIFE =
       add(
@@ -552,11 +555,16 @@ public final class Settings {
 
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
       add(
-          Setting.of(
-              "pruning.importance",
-              choice(ImportanceRounds.values()),
-              ImportanceRounds.EVERY_ROUND,
-              "Rounds whose gradients a decision uses"));
+          Setting.optional(
+                  "pruning.importance",
+                  choice(ImportanceRounds.values()),
+                  "last-round; every-round in a private run",
+                  "Rounds whose gradients a decision uses")
+              .otherwise(
+                  run ->
+                      run.getPrivacy() == null
+                          ? ImportanceRounds.LAST_ROUND
+                          : ImportanceRounds.EVERY_ROUND));
 
   public static final Setting<Boolean> INITIAL_PRUNING =
       add(
@@ -564,7 +572,7 @@ public final class Settings {
                   "pruning.initial",
                   group(Settings::initialPruning),
                   "true with prunefl in an open run, but not with data.target, or a pruned or .npz model",
-                  "Whether one agent prunes the model on its own data before round 0")
+                  "Whether one agent trains and prunes the model before round 0; with policy none it only trains")
               .in("initialPruning")
               .otherwise(
                   run ->
@@ -777,6 +785,9 @@ public final class Settings {
         beginsWithConvolution(run) || DataSettings.haveRamps(run)
             ? Math.pow(share, 1.0 / run.getRounds())
             : 1;
+    if (has(run, network -> network.height() > 1)) {
+      decay = Math.max(decay, FASTEST_IMAGE_DECAY);
+    }
     return Math.round(decay * 1e6) / 1e6;
   }
 
