@@ -35,6 +35,7 @@ TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 KINDS = ("offsets", "index", "write", "connect")
 END = 2**63 - 1  # the time whose offset is the end of a partition
 RUN = "attacked-4"  # its first shard is in partition 0, which the attacks read
+NETWORK = HOME / "core/learning/src/test/resources/onnx/cnn_batchnorm_folded.onnx"  # imported, so the log has its weights
 
 
 def sized(length_format, data):
@@ -218,7 +219,7 @@ def main():
             for name in names:
                 redeem(options.coppice, name)
             subprocess.run(
-                [options.coppice, "run", "start", "--run", RUN, "--model", "mlp", "--data", HOME / "data/mnist"],
+                [options.coppice, "run", "start", "--run", RUN, "--model", NETWORK],
                 check=True, stdout=subprocess.DEVNULL)
             partners = [Client(name, port, "127.0.0.1") for name in names[:-1]]
             compare(partners, Client(names[-1], port, options.attacker), attackers, options)

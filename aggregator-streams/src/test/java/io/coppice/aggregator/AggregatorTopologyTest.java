@@ -775,6 +775,17 @@ class AggregatorTopologyTest {
   }
 
   @Test
+  void warmStartOfFedAvgMustNotPrune() {
+    TrainingRun run = AggregatorDriver.run(RUN);
+    run.setInitialPruning(AggregatorDriver.initialPruning());
+    driver.start(run, "a", "b", "c");
+    driver.ledger();
+    assertRejected(
+        driver.update(RUN, "a", -1, 30, values(1, PARAMETERS)).proposing(layer(3)),
+        RejectReason.MALFORMED);
+  }
+
+  @Test
   void initialPruningTriesOnlyFourSlowAgents() {
     TrainingRun run = AggregatorDriver.run(RUN);
     run.setInitialPruning(AggregatorDriver.initialPruning());
@@ -918,6 +929,7 @@ class AggregatorTopologyTest {
 
   private void startWithInitialPruning() {
     TrainingRun run = AggregatorDriver.run(RUN);
+    run.getPruning().setPolicy("prunefl");
     run.setInitialPruning(AggregatorDriver.initialPruning());
     driver.start(run);
   }

@@ -90,6 +90,7 @@ public final class TestUpdate {
             null,
             ByteBuffer.allocate(0),
             null,
+            null,
             ByteBuffer.allocate(0));
     seal();
   }

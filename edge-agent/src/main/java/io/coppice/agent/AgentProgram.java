@@ -50,9 +50,6 @@ public final class AgentProgram extends Program {
   @Option(names = "--run", paramLabel = "RUN[,RUN ...]", split = " *, *", hideParamSyntax = true)
   private List<String> runs = List.of();
 
-  @Option(names = "--link", paramLabel = "SPEED", defaultValue = "100mbit")
-  private String link;
-
   @Mixin private KeyOptions key;
 
   @Mixin private DefinitionOption consent;
@@ -99,7 +96,6 @@ public final class AgentProgram extends Program {
   private PartnerData own;
   private long consideredVersion;
   private final PeriodicTasks tasks = new PeriodicTasks(LOG::warn);
-  private DeviceLink speed;
 
   @Override
   protected void prepare(ClusterOptions cluster) {
@@ -110,7 +106,6 @@ public final class AgentProgram extends Program {
     Terms terms = terms();
     AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
     runs.forEach(run -> LogKeys.checkGivenName("--run", run));
-    speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     Path spent =
         budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
     // No private run can name a key that ends with the process, so there is nothing to remember.
@@ -217,8 +212,7 @@ public final class AgentProgram extends Program {
     EventLog log = given.sharingLedger();
     SharedDevice device = SharedDevice.forOneAgent();
     device.warmUp(true);
-    AgentService agent =
-        new AgentService(log, identity, runs, Workload.of(own), device, speed, meters);
+    AgentService agent = new AgentService(log, identity, runs, Workload.of(own), device, meters);
     if (own instanceof LocalDataSource files) {
       consideredVersion = files.version();
       tasks.every(files.interval(), () -> awaitUsable(files, agent));

@@ -41,7 +41,6 @@ public final class AgentService extends RunService {
   private final List<String> wanted;
   private final Workload workload;
   private final SharedDevice device;
-  private final DeviceLink link;
   private final MeterRegistry registry;
 
   /** By run id. */
@@ -66,14 +65,12 @@ public final class AgentService extends RunService {
       List<String> wanted,
       Workload workload,
       SharedDevice device,
-      DeviceLink link,
       MeterRegistry registry) {
     super("agent", log, registry, "agent", identity.agentId());
     this.identity = identity;
     this.wanted = List.copyOf(wanted);
     this.workload = workload;
     this.device = device;
-    this.link = link;
     this.registry = registry;
   }
 
@@ -155,7 +152,8 @@ public final class AgentService extends RunService {
 
   private AgentRunner runner(TrainingPlan run) {
     AgentMetrics metrics = new AgentMetrics(registry, identity.agentId(), run.id());
-    AgentRunner runner = new AgentRunner(log, run, identity, workload, device, link, metrics);
+    AgentRunner runner =
+        new AgentRunner(log, run, identity, workload, device, DeviceLink.UNLIMITED, metrics);
     runners.put(run.id(), runner);
     return runner;
   }

@@ -13,42 +13,28 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The device's link to the brokers.
+ * Simulates a slow network. Each agent waits for its own bytes only, as if it had a link to itself.
  *
- * <p>A limited link simulates a slow network. Each agent waits for its own bytes only, as if it had
- * a link to itself.
- *
- * @param bytesPerSecond its speed, for runs with measured costs
- * @param isLimited whether every transfer takes as long as at this speed
+ * @param bytesPerSecond in each direction; infinite if nothing is simulated
  */
-public record DeviceLink(double bytesPerSecond, boolean isLimited) {
+public record DeviceLink(double bytesPerSecond) {
 
   private static final Pattern SPEED = Pattern.compile("(\\d+(?:\\.\\d+)?)(k|m|g)bit");
 
-  /** A link within one machine. */
-  public static final DeviceLink LOCAL = ofSpeed("1gbit");
+  /** Adds no delay to the real network. */
+  public static final DeviceLink UNLIMITED = new DeviceLink(Double.POSITIVE_INFINITY);
 
   /** An agent that waits for its link looks this often whether it is to stop. */
   private static final long STOP_CHECK_NANOS = 100_000_000;
 
   /**
-   * Describes a link whose speed only enters the cost model. Transfers are not slowed down.
+   * Simulates a link on which every transfer takes as long as at the given speed.
    *
    * @param speed such as 512kbit, 1.5mbit or 1gbit, per second; a kbit is 1000 bits
    * @throws IllegalArgumentException if it is not a speed above 0
    */
-  public static DeviceLink ofSpeed(String speed) {
-    return new DeviceLink(parse(speed), false);
-  }
-
-  /**
-   * Simulates a link on which every transfer takes as long as at the given speed.
-   *
-   * @param speed as for {@link #ofSpeed}
-   * @throws IllegalArgumentException if it is not a speed above 0
-   */
   public static DeviceLink limited(String speed) {
-    return new DeviceLink(parse(speed), true);
+    return new DeviceLink(parse(speed));
   }
 
   private static double parse(String speed) {
@@ -77,7 +63,7 @@ public record DeviceLink(double bytesPerSecond, boolean isLimited) {
 
   /** What a limited link takes to carry some bytes; otherwise 0. */
   double seconds(long bytes) {
-    return isLimited ? bytes / bytesPerSecond : 0;
+    return bytes / bytesPerSecond;
   }
 
   /**

@@ -38,6 +38,7 @@ import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.LinkProbe;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunFinished;
@@ -60,6 +61,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
@@ -123,9 +125,12 @@ public final class EdgeAgent extends RestartingWorker.Work {
   private TransactionalWriter writer;
   private SharedFollower follower;
   private ClientWork work;
-  private CostModel cost;
+  private final LinkTimer timer;
 
-  /** What a round costs on this device; null if it was not measured. */
+  /** The link as this round's update states it; null if it states no costs. */
+  private LinkTimer.Speed speed;
+
+  /** What training costs on this device; null if it was not measured. */
   private CostProfile profile;
 
   /** In a private run: the keys of its keepers, by name. */
@@ -184,6 +189,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     this.device = device;
     this.link = link;
     this.metrics = metrics;
+    this.timer = new LinkTimer(run::statesCostIn, this::probe);
     this.duty = new AgentDuty(run, identity.agentId());
     this.basis =
         Basis.newBuilder()
@@ -263,7 +269,6 @@ public final class EdgeAgent extends RestartingWorker.Work {
       profile = measure();
       metrics.measured(run.layout(), profile);
     }
-    cost = profile == null ? run.cost() : run.cost("measured by " + identity.agentId(), profile);
     try (TransactionalWriter openWriter =
             new TransactionalWriter(
                 log.cluster(),
@@ -381,8 +386,40 @@ public final class EdgeAgent extends RestartingWorker.Work {
         .setFixedSeconds(computation.fixedSeconds())
         .setComputationSecondsPerWeight(
             Arrays.stream(computation.secondsPerWeight()).boxed().toList())
-        .setBytesPerSecond(link.bytesPerSecond())
+        .setBytesPerSecond(0)
         .build();
+  }
+
+  /** The profile of training whose time does not depend on the mask, as in a PyTorch script. */
+  private CostProfile fixedProfile(double seconds) {
+    return new CostProfile(seconds, Collections.nCopies(run.layout().prunable().size(), 0.0), 0.0);
+  }
+
+  /**
+   * The cost of training and link together; null if this round states none.
+   *
+   * @param trainSeconds stands in for a missing profile
+   */
+  private CostProfile statedCost(double trainSeconds) {
+    if (speed == null) {
+      return null;
+    }
+    CostProfile training = profile == null ? fixedProfile(trainSeconds) : profile;
+    return new CostProfile(
+        training.getFixedSeconds() + 2 * speed.latency(), // up and down
+        training.getComputationSecondsPerWeight(),
+        speed.bytesPerSecond());
+  }
+
+  private LinkTimer.Transfer probe(int padding) throws InterruptedException {
+    byte[] incompressible = new byte[padding];
+    ThreadLocalRandom.current().nextBytes(incompressible);
+    awaitLink();
+    long start = System.nanoTime();
+    long before = writer.bytesWritten();
+    report(new LinkProbe(identity.agentId(), ByteBuffer.wrap(incompressible)));
+    awaitLink();
+    return new LinkTimer.Transfer(writer.bytesWritten() - before, ClientUpdate.secondsSince(start));
   }
 
   /**
@@ -475,6 +512,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
     RoundOpened round = open;
     RunModel model = follower.model().orElseThrow();
     Turn turn = new Turn(round.getRound());
+    timer.begin(round.getRound());
+    speed = run.statesCostIn(round.getRound()) ? timer.speed() : null;
     Optional<ClientUpdate> update = work.compute(model, turn);
     if (update.isPresent() && !stopped) {
       if (!isStillOpen(round.getRound())) {
@@ -515,6 +554,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
       limit.uploaded(ClientUpdate.secondsSince(start));
       return true;
     } catch (CancellationException e) {
+      timer.gaveUp();
       limit.gaveUp(ClientUpdate.secondsSince(start));
       return false;
     } finally {
@@ -553,7 +593,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
 
     @Override
     public CostModel cost() {
-      return cost;
+      return speed == null ? run.cost() : run.cost(statedCost(0));
     }
 
     @Override
@@ -570,8 +610,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
       if (profile != null) {
         return false;
       }
-      List<Double> none = Collections.nCopies(run.layout().prunable().size(), 0.0);
-      profile = new CostProfile(roundSeconds, none, link.bytesPerSecond());
+      profile = fixedProfile(roundSeconds);
       join();
       return true;
     }
@@ -588,7 +627,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     basis.setMask(model.published().getDigest());
     UpdateEncoder encoder = new UpdateEncoder(run, identity.agentId(), basis, key);
     if (!run.isPrivate()) {
-      return encoder.open(update);
+      return encoder.open(update, statedCost(update.trainSeconds()));
     }
     if (update.values() instanceof Values.Mean mean) {
       long clipped =
@@ -623,6 +662,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
     }
     decision.enforce();
     UpdateRecords records = records(update);
+    awaitLink();
+    long start = System.nanoTime();
+    long before = writer.bytesWritten();
     writer.beginUpdate(update.round(), () -> stopped);
     records.send(writer, log.serdes());
     long bytesUp = writer.bytesWritten() - bytesUpReported;
@@ -641,6 +683,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
       return; // the update has not arrived; closing the writer aborts it
     }
     writer.commit();
+    timer.uploaded(
+        update.round(),
+        new LinkTimer.Transfer(writer.bytesWritten() - before, ClientUpdate.secondsSince(start)));
     bytesUpReported += bytesUp;
     bytesDownReported += bytesDown;
     duty.sent(update.round());

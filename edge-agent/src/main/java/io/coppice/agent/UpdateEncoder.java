@@ -9,6 +9,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
+import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
@@ -21,9 +22,14 @@ import java.security.PrivateKey;
  */
 record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey key) {
 
-  /** Encodes an update for an open run, without blinding. */
-  UpdateRecords open(ClientUpdate update) {
+  /**
+   * Encodes an update for an open run, without blinding.
+   *
+   * @param measured null if the round states no costs
+   */
+  UpdateRecords open(ClientUpdate update, CostProfile measured) {
     UpdateSubmitted statement = statement(update);
+    statement.setCostProfile(measured);
     statement.setTrainLoss(update.trainLoss());
     statement.setTrainSeconds(update.trainSeconds());
     return records(
@@ -33,7 +39,7 @@ record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey k
             switch (values(update, kind)) {
               case Values.Sum sum -> sum.encode(from, count);
               case Values.Mean mean ->
-                  LogTensors.encoding(run.encoding(kind)).encode(mean.floats(), from, count);
+                  LogTensors.encode(run.encoding(kind), update.round(), mean.floats(), from, count);
             });
   }
 

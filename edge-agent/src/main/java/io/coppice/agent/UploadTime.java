@@ -24,12 +24,19 @@ final class UploadTime {
   /** 1 Mbit/s. */
   private static final long THIN_LINK_BYTES_PER_SECOND = 125_000;
 
+  /** 64 kbit/s. A run that measures its links must outlast such a fall to adapt to it. */
+  private static final long FAILING_LINK_BYTES_PER_SECOND = 8_000;
+
   private UploadTime() {}
 
   /** Returns the transaction timeout for a run's agents, between 5 s and 15 min. */
   static Duration of(TrainingPlan run, DeviceLink link) {
     long bytes = largestUpdate(run);
-    long upload = Math.max(bytes / THIN_LINK_BYTES_PER_SECOND, (long) link.seconds(bytes));
+    long thin =
+        run.statesCostIn(run.decisions().last())
+            ? FAILING_LINK_BYTES_PER_SECOND
+            : THIN_LINK_BYTES_PER_SECOND;
+    long upload = Math.max(bytes / thin, (long) link.seconds(bytes));
     return bound(
         upload, Duration.ofMillis(run.definition().getParticipation().getDeadlineMillis()));
   }

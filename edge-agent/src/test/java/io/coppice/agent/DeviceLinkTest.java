@@ -12,7 +12,7 @@ class DeviceLinkTest {
     DeviceLink link = DeviceLink.limited("1.5mbit");
     assertThat(link.bytesPerSecond()).isEqualTo(187_500);
     assertThat(link.seconds(187_500)).isEqualTo(1);
-    assertThat(DeviceLink.ofSpeed("1.5mbit").seconds(187_500)).isZero();
+    assertThat(DeviceLink.UNLIMITED.seconds(187_500)).isZero();
   }
 
   @Test

@@ -111,7 +111,7 @@ class UploadBytesTest {
                 AGENT,
                 new Basis(DIGEST, DIGEST, DIGEST, DIGEST, 0, DIGEST),
                 Signatures.newKeyPair().getPrivate())
-            .open(update);
+            .open(update, null);
     LogSerdes serdes = new LogSerdes(new FirstSchema());
     long sent = bytes(run.id(), serdes.submissions.serialize("submissions", records.submission()));
     long payload = 0;

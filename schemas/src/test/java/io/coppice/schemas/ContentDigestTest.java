@@ -153,12 +153,14 @@ class ContentDigestTest {
   /** A separate program computed the digest by the rules in docs/log-format.md. */
   @Example
   void aMaskWithItsCostHasTheLayoutThatIsWrittenDown() {
-    CostCoefficients cost = new CostCoefficients("measured", 0.5, 1e-6, List.of(2e-6), 1.0);
+    MeasuredCost cost =
+        new MeasuredCost(
+            new CostProfile(0.5, List.of(2e-6), 8e3), List.of(new StatedSpeed("a", 8e3)));
     assertThat(HexFormat.of().formatHex(ContentDigest.of(mask(cost)).array()))
-        .isEqualTo("306d0a20cf3cda35ff7a886d1508ab342ba26b994205b55c0fb803f28d3ed22a");
+        .isEqualTo("347bd75be6f763dbc2a98bea711adb344b143b3306ba9eab855330816b619241");
   }
 
-  private static MaskPublished mask(CostCoefficients cost) {
+  private static MaskPublished mask(MeasuredCost cost) {
     return MaskPublished.newBuilder()
         .setRunId("demo")
         .setVersion(2)

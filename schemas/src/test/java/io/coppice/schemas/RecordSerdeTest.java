@@ -106,10 +106,11 @@ class RecordSerdeTest {
                 null,
                 ByteBuffer.allocate(0),
                 null,
+                null,
                 ByteBuffer.allocate(0)));
-    // The last six bytes are the empty list of shards, and five empty or missing fields.
+    // The last seven bytes are the empty list of shards, and six empty or missing fields.
     byte[] hugeList = Arrays.copyOf(head, head.length + 2);
-    putVarint(hugeList, head.length - 6, Integer.MAX_VALUE - 15);
+    putVarint(hugeList, head.length - 7, Integer.MAX_VALUE - 15);
     assertIsRefusedCheaply(submissions, hugeList);
   }
 

@@ -138,6 +138,7 @@ class SignaturesTest {
         null,
         ByteBuffer.allocate(0),
         null,
+        null,
         ByteBuffer.allocate(0));
   }
 }

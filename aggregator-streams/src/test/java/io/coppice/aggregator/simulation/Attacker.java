@@ -169,7 +169,7 @@ final class Attacker {
   /** Sends an update that is wrong, incomplete, unsigned, repeated or not asked for. */
   private String misbehave(SimulatedRun run, String id) {
     int lie = random.nextInt(40);
-    Optional<UpdateRecords> made = run.update(id, lie(lie));
+    Optional<UpdateRecords> made = run.update(id, lie(run, lie));
     if (made.isEmpty()) {
       return "nothing";
     }
@@ -197,7 +197,7 @@ final class Attacker {
     return "update of %s with lie %d, sent in way %d".formatted(id, lie, way);
   }
 
-  private Consumer<UpdateSubmitted> lie(int lie) {
+  private Consumer<UpdateSubmitted> lie(SimulatedRun run, int lie) {
     return submission -> {
       switch (lie) {
         case 0, 1, 2 -> submission.setWeight(submission.getWeight() + 1000);
@@ -210,6 +210,9 @@ final class Attacker {
           layer.setName("x".repeat(huge().remaining()));
           submission.setProposedMask(List.of(layer));
         }
+        case 16, 17, 18 ->
+            submission.setCostProfile(run.costProfile(pick(List.of(1.0, 1e15, 0.0, Double.NaN))));
+        case 19 -> submission.setCostProfile(null);
         case 13, 14, 15 -> {
           if (submission.getBlinding() != null) {
             submission.getBlinding().setStart(ByteBuffer.allocate(32));

@@ -37,6 +37,7 @@ import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.CostCoefficients;
+import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskOrigin;
@@ -137,7 +138,10 @@ final class SimulatedRun {
     log.write(Topic.RUNS, run.id(), definition);
   }
 
-  /** An open or private run, small or large, with or without pruning, sampling and clipping. */
+  /**
+   * An open or private run, small or large, with or without pruning, sampling, clipping and
+   * measured costs.
+   */
   static TrainingRun definition(String id, Random random) {
     TrainingRun.Builder run = TrainingRun.newBuilder(AggregatorDriver.run(id));
     run.setRounds(2 + random.nextInt(3));
@@ -159,6 +163,9 @@ final class SimulatedRun {
       }
       case 3 -> makeTable(run);
       default -> {}
+    }
+    if (run.getPruning().getPolicy().equals("prunefl") && random.nextBoolean()) {
+      run.getCost().setFleetQuantile(0.5);
     }
     return TrainingPlan.withUpdateRules(run.build());
   }
@@ -291,7 +298,7 @@ final class SimulatedRun {
     if (RunDefinition.isInitialPruning(folded.round())) {
       return mask(0, MaskOrigin.INITIAL_PRUNING, folded.proposed());
     }
-    PruningDecision decision = decider.decide(folded.outcome(run, run.cost()));
+    PruningDecision decision = decider.decide(folded.outcome(run));
     MaskPublished mask = mask(fold.nextRound(), MaskOrigin.RECONFIGURATION, decision.mask());
     mask.setDecision(decision.changesSince(fold.mask()));
     mask.setFigures(decision.toLog());
@@ -304,6 +311,7 @@ final class SimulatedRun {
         .setVersion(run.maskVersionIn(round))
         .setEffectiveRound(round)
         .setOrigin(origin)
+        .setCost(folded == null ? null : folded.cost())
         .setLayers(LogTensors.toLog(mask))
         .setActiveParameters(mask.activeParameters())
         .setDensity(mask.density())
@@ -446,6 +454,16 @@ final class SimulatedRun {
     if (RunDefinition.isInitialPruning(statement.getRound())) {
       statement.setProposedMask(List.of(AggregatorDriver.layer(4 + random.nextInt(4))));
     }
+    if (run.statesCostIn(statement.getRound())) {
+      statement.setCostProfile(costProfile(random.nextDouble(1, 1e6)));
+    }
+  }
+
+  CostProfile costProfile(double bytesPerSecond) {
+    return new CostProfile(
+        random.nextDouble(),
+        Collections.nCopies(run.layout().prunable().size(), random.nextDouble()),
+        bytesPerSecond);
   }
 
   private ByteBuffer values(String agentId, ShardKind kind, int shard, int count) {

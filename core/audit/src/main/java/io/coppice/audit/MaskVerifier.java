@@ -17,6 +17,7 @@ import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Topic;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Reads the masks of a run in order and repeats the decision behind each. */
@@ -102,13 +103,28 @@ final class MaskVerifier implements AutoCloseable {
   }
 
   /**
+   * Compares the newest mask's costs with what the contributors of the round before have signed.
+   *
+   * @throws Violation if they differ
+   */
+  void verifyCost(FoldedRound round) {
+    if (!Objects.equals(published.getCost(), round.cost())) {
+      throw Violation.at(
+          record,
+          "cost",
+          "These are not the costs that the contributors of round %d have stated.",
+          round.round());
+    }
+  }
+
+  /**
    * Repeats the decision behind the newest mask.
    *
    * @param round the round after which it was decided
    * @throws Violation if the decision differs
    */
   void verifyDecision(FoldedRound round) {
-    PruningDecision decision = decider.decide(round.outcome(run, run.cost(published)));
+    PruningDecision decision = decider.decide(round.outcome(run));
     compare(decision.mask(), "policy " + policy.name() + " chooses after round " + round.round());
     DecisionFigures.differences(published, round.mask(), decision)
         .forEach(

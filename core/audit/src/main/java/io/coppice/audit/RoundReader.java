@@ -1,7 +1,6 @@
 package io.coppice.audit;
 
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.run.TrainingPlan;
@@ -175,7 +174,7 @@ public final class RoundReader implements AutoCloseable {
     if (!fold.hasModel()) {
       fold.restore(run.firstRound(), 0, InitialModel.of(source, run));
     }
-    if (RunDefinition.isInitialPruning(round.number())) {
+    if (fold.needsSubmissions(round.number())) {
       submissions(round.closed()).forEach(fold::onSubmission);
     }
     round.deltas().forEach(fold::onAggregate);

@@ -387,6 +387,7 @@ public final class RunVerifier {
       boolean initial = RunDefinition.isInitialPruning(round.round());
       int effective = round.round() + 1;
       masks.read(effective, initial ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION);
+      masks.verifyCost(folded);
       if (initial) {
         UpdateSubmitted proposal = contributed.values().iterator().next();
         masks.verifyProposed(proposal.getAgentId(), proposal.getProposedMask());

@@ -12,6 +12,11 @@ public final class Figures {
 
   private Figures() {}
 
+  /** A link's speed in bits, such as 128 kbit/s. */
+  public static String speed(double bytesPerSecond) {
+    return bytes(8 * bytesPerSecond).replace("B", "bit/s");
+  }
+
   /** Bytes in decimal units, such as 26.4 MB. */
   public static String bytes(double bytes) {
     int unit = 0;

@@ -194,6 +194,12 @@ public final class Overrides {
     Set<Setting<?>> unused = new HashSet<>();
     if (!name.equals(PruneFl.NAME)) {
       unused.add(IMPORTANCE_ENCODING);
+      given.keySet().stream()
+          .filter(one -> one.isIn(Settings.INITIAL_PRUNING.key()))
+          .forEach(unused::add);
+      get(Settings.COST)
+          .filter(cost -> cost.startsWith("measured"))
+          .ifPresent(_ -> unused.add(Settings.COST));
     }
     if (!List.of(UnitPruning.NAME, Surgeon.NAME).contains(name)) {
       unused.addAll(List.of(Settings.MAX_SIZE, Settings.MAX_MACS));

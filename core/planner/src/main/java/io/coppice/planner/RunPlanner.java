@@ -38,6 +38,7 @@ public final class RunPlanner {
           BudgetDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,
+          Simulation::chooseCost,
           NoiseDefaults::chooseMeasuring,
           TrainingDefaults::choosePatience,
           CoalitionDefaults::chooseDeadlines,

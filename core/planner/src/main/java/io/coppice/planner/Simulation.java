@@ -10,6 +10,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Choice;
+import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;
 import java.util.List;
@@ -22,8 +23,9 @@ import java.util.Map;
  * @param groups of samples that stay together; each agent needs one
  * @param sites the samples of each value of {@code --partition by:COLUMN}; empty for other
  *     partitions
+ * @param hasThinLinks whether the links of the agents are slowed down
  */
-public record Simulation(int samples, int groups, Map<String, int[]> sites) {
+public record Simulation(int samples, int groups, Map<String, int[]> sites, boolean hasThinLinks) {
 
   /** More values are rather writers or devices, and too many agents for one process. */
   private static final int MAX_SITES = RunDefinition.LARGE_AGENTS - 1;
@@ -61,6 +63,14 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites) {
 
   static void chooseAgents(RunDraft draft) {
     draft.facts().simulation().ifPresent(simulation -> simulation.choose(draft));
+  }
+
+  static void chooseCost(RunDraft draft) {
+    if (draft.facts().simulation().filter(Simulation::hasThinLinks).isPresent()
+        && !draft.isPrivate()
+        && Settings.POLICY.is(new DefinitionBuilder(draft).before(Settings.COST), PruneFl.NAME)) {
+      draft.choose(Settings.COST, "measured", "the model's size should follow the link");
+    }
   }
 
   private void choose(RunDraft draft) {

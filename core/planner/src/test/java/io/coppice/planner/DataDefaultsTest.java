@@ -50,7 +50,8 @@ class DataDefaultsTest {
   void trainingFollowsFromTheSizeOfATable(
       int rows, int ofAgent, int agents, int batch, int steps, int rounds, double decay)
       throws IOException {
-    assertThat(new Simulation(rows, rows, Map.of()).shares(new Overrides())).isEqualTo(agents);
+    assertThat(new Simulation(rows, rows, Map.of(), false).shares(new Overrides()))
+        .isEqualTo(agents);
     RunDraft draft = new RunDraft(new Overrides(), Facts.of(Purpose.EXPERIMENT));
     TrainingDefaults.choose(draft, table(10), rows, ofAgent);
     assertThat(
@@ -137,5 +138,27 @@ class DataDefaultsTest {
     assertThatThrownBy(() -> DataDefaults.checkCanPublish("--data", few))
         .isInstanceOf(UserError.class)
         .hasMessageStartingWith("--data has 18 samples; with fewer than 20, the means");
+  }
+
+  @Test
+  void shortRunOnImagesKeepsMostOfItsLearningRate() {
+    assertThat(
+            new Overrides()
+                .with(Settings.ROUNDS, 21)
+                .complete()
+                .getTraining()
+                .getLearningRateDecay())
+        .isEqualTo(0.98);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, prunefl, true", "false, prunefl, false", "true, none, false"})
+  void pruneFlMeasuresThinLinks(boolean isThin, String policy, boolean measures) {
+    Facts facts = Facts.of(Purpose.EXPERIMENT).with(new Simulation(5000, 5000, Map.of(), isThin));
+    assertThat(
+            Settings.COST.is(
+                RunPlanner.plan(new Overrides().withPolicy(policy), facts).definition(),
+                "measured"))
+        .isEqualTo(measures);
   }
 }

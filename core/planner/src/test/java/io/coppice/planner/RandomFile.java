@@ -60,7 +60,7 @@ final class RandomFile {
     drawInitial(policy, batch);
     maybe("evaluation.every", String.valueOf(between(1, 20)));
     maybe("evaluation.mode", pick("central", "federated"));
-    maybe("cost", policy.equals("none") ? "paper" : pick("paper", "measured", "measured:0.5"));
+    maybe("cost", policy.equals("none") ? "paper" : pick("paper", "measured", "measured:0.9"));
     maybe("encoding", pick("float32", "bfloat16", "{delta: float32, aggregate: bfloat16}"));
     maybe("checkpoint-every", String.valueOf(between(1, 100)));
     maybe("shard-values", String.valueOf(between(256, 4_000_000)));

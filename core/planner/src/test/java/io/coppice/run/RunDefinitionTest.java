@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.model.DecisionRounds;
-import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
 import io.coppice.engine.nn.Loss;
@@ -13,14 +12,12 @@ import io.coppice.planner.Overrides;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.CostModel;
 import io.coppice.schemas.Architecture;
-import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.time.Instant;
@@ -112,13 +109,10 @@ class RunDefinitionTest {
   }
 
   @Test
-  void costOfTheMaskWins() {
-    MaskPublished mask = TestRecords.published(1, 3, Mask.full(run.layout()));
-    assertThat(run.cost(mask).name()).isEqualTo("test");
-    mask.setCost(new CostCoefficients("measured", 9.0, 8.0, List.of(7.0, 6.0, 5.0), 1.0));
-    assertThat(run.cost(mask).name()).isEqualTo("measured");
-    assertThat(run.cost(mask).roundSeconds(new int[] {1, 10, 100}))
-        .isEqualTo(9 + 15 + 10 * 14 + 100 * 13);
+  void slowLinkNeverMakesTheFixedTimeNegligible() {
+    CostModel cost = run.cost(new CostProfile(0.0, List.of(0.0, 0.0, 0.0), 1.0));
+    double importance = 4.0 * run.layout().size() / run.decisions().every();
+    assertThat(cost.fixedSeconds()).isBetween(importance, 1.2 * importance);
   }
 
   @Test
@@ -127,8 +121,8 @@ class RunDefinitionTest {
     halved.getEncoding().setDelta(TensorEncoding.BFLOAT16);
     CostModel cost =
         TrainingPlan.of(halved.build(), 0)
-            .cost("agent", new CostProfile(1.5, List.of(1.0, 2.0, 3.0), 1000.0));
-    assertThat(cost.fixedSeconds()).isEqualTo(1.5);
+            .cost(new CostProfile(1.5, List.of(1.0, 2.0, 3.0), 1000.0));
+    assertThat(cost.fixedSeconds()).isGreaterThan(1.5);
     assertThat(cost.communicationSecondsPerWeight()).isEqualTo(6e-3);
     assertThat(cost.computationSecondsPerWeight()).containsExactly(1, 2, 3);
   }

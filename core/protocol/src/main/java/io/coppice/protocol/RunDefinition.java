@@ -530,6 +530,11 @@ public class RunDefinition {
     return uploadValues(round) > 0;
   }
 
+  /** Whether the updates of a round state measured costs, for the mask that follows it. */
+  public boolean statesCostIn(int round) {
+    return fleetQuantile().isPresent() && newMaskAfter(round);
+  }
+
   /** Whether agents upload importance for a mask decision after this round. */
   public boolean uploadsImportanceIn(int round) {
     return upload() != DecisionUpload.NOTHING && decisions().contains(round);

@@ -4,6 +4,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.model.ParameterLayout;
+import java.util.Arrays;
 
 /**
  * How long a round takes: {@code fixedSeconds + sum over layers of activeWeights[l] x
@@ -47,6 +48,12 @@ public record CostModel(
       seconds += activeWeights[l] * secondsPerWeight(l);
     }
     return seconds;
+  }
+
+  /** Like {@link #roundSeconds}, without communication. */
+  public double trainingSeconds(int[] activeWeights) {
+    return roundSeconds(activeWeights)
+        - communicationSecondsPerWeight * Arrays.stream(activeWeights).sum();
   }
 
   /**

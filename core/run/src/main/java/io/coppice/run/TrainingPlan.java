@@ -19,7 +19,7 @@ import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
-import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MeasuredCost;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
@@ -302,23 +302,35 @@ public final class TrainingPlan extends RunDefinition {
     return cost(definition().getCost());
   }
 
-  /** The cost model that a mask was decided with. */
-  public CostModel cost(MaskPublished mask) {
-    return mask.getCost() == null ? cost() : cost(mask.getCost());
+  /**
+   * Returns the cost model behind a mask.
+   *
+   * @param measured null for the definition's own
+   */
+  public CostModel cost(MeasuredCost measured) {
+    return measured == null ? cost() : cost(measured.getProfile());
   }
 
   /**
-   * The cost model of an agent that has measured its device. It adds the time to send each weight
-   * in an update and to receive it in the aggregate.
+   * Turns measurements into a cost model. Each active weight travels up in an update, and down in
+   * the aggregate.
+   *
+   * <p>Biases, importance and masks travel however few weights are left, so their time is fixed. It
+   * grows as the link slows, so that no speed makes it pay to prune everything.
    */
-  public CostModel cost(String name, CostProfile profile) {
-    double bytes =
+  public CostModel cost(CostProfile profile) {
+    double perWeight =
         LogTensors.encoding(encoding(ShardKind.DELTA)).bytesPerValue()
             + LogTensors.encoding(aggregateEncoding(ShardKind.DELTA)).bytesPerValue();
+    double perDecision =
+        LogTensors.encoding(encoding(ShardKind.IMPORTANCE)).bytesPerValue() * layout().size()
+            + layout().prunableSize() / 8.0;
+    double fixed =
+        perWeight * (layout().size() - layout().prunableSize()) + perDecision / decisions().every();
     return new CostModel(
-        name,
-        profile.getFixedSeconds(),
-        bytes / profile.getBytesPerSecond(),
+        "measured",
+        profile.getFixedSeconds() + fixed / profile.getBytesPerSecond(),
+        perWeight / profile.getBytesPerSecond(),
         values(profile.getComputationSecondsPerWeight()));
   }
 

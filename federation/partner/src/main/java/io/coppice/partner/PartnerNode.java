@@ -3,7 +3,6 @@ package io.coppice.partner;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
-import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
@@ -367,9 +366,7 @@ public final class PartnerNode implements AutoCloseable {
             meters);
     AgentIdentity identity =
         new AgentIdentity(Voucher.agentOf(home.partner()), AgentKey.in(home.keyFile()), consent);
-    agent =
-        new AgentService(
-            log, identity, List.of(), workload, device, DeviceLink.ofSpeed("100mbit"), meters);
+    agent = new AgentService(log, identity, List.of(), workload, device, meters);
   }
 
   private void openNoiseQuestion(LocalDataSource data) {

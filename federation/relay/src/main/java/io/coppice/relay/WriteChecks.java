@@ -17,6 +17,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.LinkProbe;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
@@ -241,6 +242,7 @@ final class WriteChecks {
               : Partners.EVALUATOR;
       case AgentAbsent absent -> absent.getAgentId();
       case AgentPresent present -> present.getAgentId();
+      case LinkProbe probe -> probe.getAgentId();
       default -> "the operator"; // no partner can have this name
     };
   }

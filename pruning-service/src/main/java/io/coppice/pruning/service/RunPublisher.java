@@ -6,7 +6,6 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.RunRecords;
-import io.coppice.pruning.CostModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
@@ -20,11 +19,11 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MeasuredCost;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
@@ -37,7 +36,6 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import org.apache.avro.specific.SpecificRecord;
@@ -78,8 +76,7 @@ final class RunPublisher extends RunWorker {
    * @param decision the policy's decision; null if initial pruning has proposed the mask
    * @param cost the measured costs behind the decision; null if costs are not measured
    */
-  private record Due(
-      RoundClosed closed, Mask mask, PruningDecision decision, CostCoefficients cost) {}
+  private record Due(RoundClosed closed, Mask mask, PruningDecision decision, MeasuredCost cost) {}
 
   RunPublisher(EventLog log, TrainingPlan run, PruningMetrics metrics, Semaphore historyReaders) {
     super(log, run, metrics, historyReaders);
@@ -168,7 +165,12 @@ final class RunPublisher extends RunWorker {
         MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters);
     MaskPublished mask = mask(0, run.firstRound(), MaskOrigin.INITIAL, initial);
     List<Long> fromStart = Collections.nCopies(writer.partitions(Topic.AGGREGATES), 0L);
-    write(mask, Checkpoints.cut(run, run.firstRound(), 0, parameters, fromStart));
+    boolean followsFromSeed = run.definition().getModel() == null;
+    write(
+        mask,
+        followsFromSeed
+            ? List.of()
+            : Checkpoints.cut(run, run.firstRound(), 0, parameters, fromStart));
     LOG.info(
         "run {}: published the initial model, {} parameters, density {}",
         run.id(),
@@ -188,6 +190,7 @@ final class RunPublisher extends RunWorker {
               round.closed.getRound() + 1,
               round.decision == null ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION,
               round.mask);
+      published.setCost(round.cost);
       if (round.decision != null) {
         addDecision(published, round);
       }
@@ -208,25 +211,17 @@ final class RunPublisher extends RunWorker {
     if (published != null && !decider.remembers()) {
       return null;
     }
-    Optional<CostCoefficients> measured =
-        published == null && run.fleetQuantile().isPresent()
-            ? FleetCost.of(run, Fleet.of(log, run))
-            : Optional.empty();
-    CostModel cost =
-        published != null
-            ? run.cost(published)
-            : measured.map(TrainingPlan::cost).orElseGet(run::cost);
+
     long start = System.nanoTime();
-    PruningDecision decision = decider.decide(round.outcome(run, cost));
+    PruningDecision decision = decider.decide(round.outcome(run));
     metrics.decided(run.id(), System.nanoTime() - start);
     return published != null
         ? null
-        : new Due(round.closed(), decision.mask(), decision, measured.orElse(null));
+        : new Due(round.closed(), decision.mask(), decision, round.cost());
   }
 
   private void addDecision(MaskPublished published, Due round) {
     published.setDecision(round.decision.changesSince(follower.fold().mask()));
-    published.setCost(round.cost);
     published.setFigures(round.decision.toLog());
   }
 
@@ -322,7 +317,7 @@ final class RunPublisher extends RunWorker {
       }
       follower.fold().validation().ifPresent(this::publishOnce);
       if (RunDefinition.isInitialPruning(round)) {
-        due = new Due(folded.closed(), folded.proposed(), null, null);
+        due = new Due(folded.closed(), folded.proposed(), null, folded.cost());
       } else if (run.newMaskAfter(round)) {
         due = decide(folded);
       }

@@ -123,7 +123,7 @@ final class SimulatedRun {
                 .toList());
       }
       if (run.newMaskAfter(round)) {
-        PruningDecision decision = decider.decide(folded.outcome(run, run.cost()));
+        PruningDecision decision = decider.decide(folded.outcome(run));
         fold.onMask(
             mask(round + 1, decision.mask())
                 .setDecision(decision.changesSince(fold.mask()))

@@ -116,7 +116,7 @@ class AgentServiceTest {
             identity(),
             Workload.of(_ -> AgentData.of(cluster.share(AGENT))),
             device,
-            DeviceLink.LOCAL,
+            DeviceLink.UNLIMITED,
             new AgentMetrics(meters, AGENT, run.id()));
     CompletableFuture<Void> end = CompletableFuture.runAsync(older::run);
     try {
@@ -173,7 +173,6 @@ class AgentServiceTest {
         runs,
         Workload.of(run -> AgentData.of(cluster.share(AGENT))),
         on,
-        DeviceLink.LOCAL,
         meters);
   }
 

@@ -69,10 +69,10 @@ class FederationTest {
     assertThat(log.masks().stream().skip(1)).allMatch(mask -> mask.getDensity() < 0.9);
     assertThat(log.masks().stream().skip(2))
         .allMatch(mask -> mask.getDecision().getRemoved().stream().anyMatch(n -> n > 0));
-    // There are checkpoints with the masks of rounds -1, 0 and 3, one by the clock before 6, and
+    // There are checkpoints with the masks of rounds 0 and 3, one by the clock before 6, and
     // one at the end, 8. Before 5 and 7 it is too soon.
     assertThat(log.checkpoints().stream().map(CheckpointShard::getRound).distinct())
-        .containsExactlyInAnyOrder(-1, 0, 3, 6, 8);
+        .containsExactlyInAnyOrder(0, 3, 6, 8);
     assertThat(log.roundsOf("agent-2")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
 
     TrainingPlan again =

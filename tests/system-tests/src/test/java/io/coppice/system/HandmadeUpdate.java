@@ -4,6 +4,7 @@ import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
@@ -19,6 +20,7 @@ import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -57,6 +59,10 @@ public final class HandmadeUpdate {
             .setBasis(Submissions.basis(run.definition(), round.getRound(), mask, log.closed()))
             .setSignature(ByteBuffer.allocate(0))
             .build();
+    if (run.statesCostIn(round.getRound())) { // the lie that would prune most
+      submission.setCostProfile(
+          new CostProfile(0.0, Collections.nCopies(run.layout().prunable().size(), 0.0), 1.0));
+    }
     UpdateShard.Builder shard =
         UpdateShard.newBuilder()
             .setRunId(run.id())

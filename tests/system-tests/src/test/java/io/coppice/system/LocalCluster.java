@@ -51,7 +51,7 @@ final class LocalCluster extends TestCluster {
 
   private final EventLog kafka;
   private final SharedDevice device = SharedDevice.forThisMachine();
-  private final DeviceLink link = DeviceLink.LOCAL;
+  private final DeviceLink link = DeviceLink.UNLIMITED;
   private final PrometheusMeterRegistry meters =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
   private final PrometheusMeterRegistry agentMeters =
@@ -206,7 +206,6 @@ final class LocalCluster extends TestCluster {
         List.of(),
         Workload.of(run -> AgentData.of(train)),
         device,
-        link,
         agentMeters);
   }
 

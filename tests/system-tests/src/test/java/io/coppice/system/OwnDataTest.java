@@ -111,7 +111,7 @@ class OwnDataTest {
                 id, AgentKey.inMemory(Signatures.newKeyPair()), ConsentPolicy.of(Terms.TRIAL)),
             Workload.of(_ -> data),
             device,
-            DeviceLink.LOCAL,
+            DeviceLink.UNLIMITED,
             new AgentMetrics(new SimpleMeterRegistry(), id, run.id()));
     runner.start();
     return runner;

@@ -207,7 +207,8 @@ final class Proof {
       mean[i] = (float) (sum[i] / (delta ? totalWeight : 1));
     }
     assertThat(aggregate.getValues())
-        .isEqualTo(LogTensors.encoding(aggregate.getEncoding()).encode(mean, 0, mean.length));
+        .isEqualTo(
+            LogTensors.encode(aggregate.getEncoding(), aggregate.getRound(), mean, 0, mean.length));
     assertThat(aggregate.getTotalWeight()).isEqualTo(totalWeight);
     assertThat(aggregate.getDigest()).isEqualTo(ContentDigest.of(aggregate));
   }
@@ -385,8 +386,9 @@ final class Proof {
         round.getImportance()
             ? joined(round.getRound(), ShardKind.IMPORTANCE, run.layout().size())
             : null;
-    return new FoldedRound(round, mask, before, parameters, delta, upload, null, null, null)
-        .outcome(run, run.cost(published));
+    return new FoldedRound(
+            round, mask, before, parameters, delta, upload, null, published.getCost(), null, null)
+        .outcome(run);
   }
 
   private Mask proposed(RoundClosed round) {

@@ -238,7 +238,9 @@ final class RunLog implements AutoCloseable {
   boolean isComplete() {
     List<RunFinished> end = events(RunFinished.class);
     return !end.isEmpty()
-        && checkpoints().stream().anyMatch(c -> c.getRound() == end.getFirst().getRounds());
+        && (end.getFirst().getRounds() == 0
+            ? !masks().isEmpty()
+            : checkpoints().stream().anyMatch(c -> c.getRound() == end.getFirst().getRounds()));
   }
 
   @Override

@@ -53,10 +53,10 @@ final class TestRuns {
     return run;
   }
 
-  /** A small network whose agents measure its cost. The slowest agent counts. */
+  /** A small network whose agents measure its cost. */
   static TrainingRun measured(String id, int rounds, Participation participation) {
     TrainingRun.Builder run = small(id, rounds, participation);
-    run.getCost().setFleetQuantile(1.0);
+    run.getCost().setFleetQuantile(0.5);
     return run.build();
   }
 

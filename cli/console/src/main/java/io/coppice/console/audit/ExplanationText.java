@@ -18,6 +18,7 @@ import io.coppice.common.TextTable;
 import io.coppice.schemas.CloseReason;
 import java.io.PrintWriter;
 import java.util.List;
+import java.util.Map;
 
 /** An explanation for people: labelled lines and tables. */
 public record ExplanationText(PrintWriter out) {
@@ -136,6 +137,18 @@ public record ExplanationText(PrintWriter out) {
         number(decision.secondsBefore()),
         number(decision.secondsAfter()),
         decision.costModel());
+    if (decision.bytesPerSecond() != null) {
+      List<String> slowestFirst =
+          decision.statedSpeeds().entrySet().stream()
+              .sorted(Map.Entry.comparingByValue())
+              .map(one -> one.getKey() + " (" + Figures.speed(one.getValue()) + ")")
+              .toList();
+      line(
+          "link",
+          "%s, from the statements of %s",
+          Figures.speed(decision.bytesPerSecond()),
+          Figures.list(slowestFirst, 10));
+    }
     boolean compares = decision.objectiveAfter() != null && decision.objectiveAfter() != 0;
     if (compares) {
       line(

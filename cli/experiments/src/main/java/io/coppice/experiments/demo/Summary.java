@@ -23,8 +23,8 @@ import java.util.Optional;
 /**
  * What a run took. Times are in seconds, bytes are the sums over all agents.
  *
- * @param seconds measured, of all rounds
- * @param estimatedSeconds by the cost model, of all rounds
+ * @param seconds measured, including initial pruning
+ * @param estimatedSeconds by the cost model, likewise
  * @param firstTraining of an agent in the first rounds
  * @param lastTraining of an agent in the last rounds
  * @param savings against the same run without pruning
@@ -62,11 +62,12 @@ record Summary(
 
   static Summary of(RunView view, TrainedModel model) {
     List<RoundProgress> rounds = view.rounds();
+    List<RoundProgress> all = view.roundsWithWarmStart();
     return new Summary(
-        rounds.stream().mapToLong(RoundProgress::bytesUp).sum(),
-        rounds.stream().mapToLong(RoundProgress::bytesDown).sum(),
-        rounds.stream().mapToDouble(RoundProgress::seconds).sum(),
-        rounds.stream().mapToDouble(RoundProgress::estimatedSeconds).sum(),
+        all.stream().mapToLong(RoundProgress::bytesUp).sum(),
+        all.stream().mapToLong(RoundProgress::bytesDown).sum(),
+        all.stream().mapToDouble(RoundProgress::seconds).sum(),
+        all.stream().mapToDouble(RoundProgress::estimatedSeconds).sum(),
         Training.of(rounds.subList(0, Math.min(COMPARED_ROUNDS, rounds.size()))),
         Training.of(rounds.subList(Math.max(0, rounds.size() - COMPARED_ROUNDS), rounds.size())),
         PruningSavings.of(view, Optional.of(model)));
@@ -82,7 +83,7 @@ record Summary(
     document.set("settings", RunJson.settings(view.run()).put("data", data));
     ArrayNode rounds = document.putArray("rounds");
     view.rounds().forEach(round -> rounds.add(RunJson.of(view, round)));
-    document.set("cost", JSON.valueToTree(view.cost()));
+    document.set("cost", JSON.valueToTree(view.run().cost()));
     ObjectNode end = RunJson.of(view, Optional.empty());
     document.set("final", end.setAll(JSON.<ObjectNode>valueToTree(this)));
     return document;

@@ -212,7 +212,7 @@ public final class LocalData {
         options
             .link()
             .map(speed -> UserError.reading("--link", () -> DeviceLink.limited(speed)))
-            .orElse(DeviceLink.LOCAL);
+            .orElse(DeviceLink.UNLIMITED);
     this.parts = UserError.reading("--data", reader::get);
     Dataset found = DataDefaults.shaped(parts.train(), given);
     Dataset all = parts.test();
@@ -241,7 +241,8 @@ public final class LocalData {
         new Simulation(
             samples(parts),
             train.groups().length,
-            UserError.reading("--partition", () -> partitioner.sites(train)));
+            UserError.reading("--partition", () -> partitioner.sites(train)),
+            options.link().isPresent());
     Proposal proposal = UserError.reading("--data", train::proposal);
     this.facts = Facts.of(purpose).with(simulation).with(new Facts.Data(train, proposal.spec()));
     join(_ -> Signatures.newKeyPair());

@@ -14,8 +14,10 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MeasuredCost;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -27,7 +29,7 @@ final class DecisionReplay {
   private final TrainingPlan run;
   private final int round;
   private final Decider decider;
-  private Round read;
+  private MeasuredCost cost;
   private RoundOutcome outcome;
   private PruningDecision decision;
 
@@ -47,8 +49,10 @@ final class DecisionReplay {
         if (next.isEmpty()) {
           throw new IllegalStateException(rounds.end().orElseThrow());
         }
-        read = next.get();
-        rounds.fold(read, fold);
+        rounds.fold(next.get(), fold);
+        if (fold.nextRound() <= rounds.last()) {
+          throw new IllegalStateException("the log lacks a submission of round " + rounds.last());
+        }
       }
     }
   }
@@ -56,7 +60,8 @@ final class DecisionReplay {
   private void folded(FoldedRound folded) {
     boolean wanted = folded.round() == round || decider.remembers();
     if (wanted && run.decisions().contains(folded.round())) {
-      outcome = folded.outcome(run, read.nextMask().map(run::cost).orElseGet(run::cost));
+      outcome = folded.outcome(run);
+      cost = folded.cost();
       decision = decider.decide(outcome);
     }
   }
@@ -71,6 +76,9 @@ final class DecisionReplay {
     List<String> differences = new ArrayList<>();
     if (!LogTensors.toLog(decision.mask()).equals(published.getLayers())) {
       differences.add("layers");
+    }
+    if (!Objects.equals(cost, published.getCost())) {
+      differences.add("cost");
     }
     differences.addAll(DecisionFigures.differences(published, outcome.mask(), decision).keySet());
     return differences;

@@ -132,6 +132,8 @@ public record Explanation(
    * @param objectiveAfter importance per second under the new mask
    * @param figures further figures of the policy (docs/policies.md)
    * @param costModel the cost model behind the decision
+   * @param bytesPerSecond the link's speed in that model; null unless agents have measured it
+   * @param statedSpeeds the bytes per second that each contributor has stated, by agent
    * @param secondsBefore what it estimates for a round under the mask in force
    * @param secondsAfter what it estimates for a round under the new mask
    */
@@ -147,6 +149,8 @@ public record Explanation(
       Double objectiveAfter,
       Map<String, Double> figures,
       String costModel,
+      Double bytesPerSecond,
+      Map<String, Double> statedSpeeds,
       double secondsBefore,
       double secondsAfter,
       List<LayerChange> layers,

@@ -101,7 +101,7 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
         published.getOrigin(),
         mask.density(),
         mask.activeParameters(),
-        run.cost(published).roundSeconds(mask.keptPerLayer()),
+        run.cost(published.getCost()).roundSeconds(mask.keptPerLayer()),
         published.getOrigin() == MaskOrigin.INITIAL ? recomputedInitial(mask) : null,
         found.place());
   }
@@ -166,9 +166,16 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
     Optional<MaskDecisionFigures> figures = Optional.ofNullable(published.getDecision());
     Map<String, Double> further = new TreeMap<>();
     published.getFigures().forEach(figure -> further.put(figure.getName(), figure.getValue()));
+    Map<String, Double> speeds = new TreeMap<>();
+    if (published.getCost() != null) {
+      published
+          .getCost()
+          .getStatements()
+          .forEach(one -> speeds.put(one.getAgentId(), one.getBytesPerSecond()));
+    }
     Mask before = mask(records.mask());
     Mask after = mask(found);
-    CostModel cost = run.cost(published);
+    CostModel cost = run.cost(published.getCost());
     return new MaskDecision(
         published.getVersion(),
         published.getOrigin() == MaskOrigin.INITIAL_PRUNING
@@ -183,6 +190,8 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
         figures.map(MaskDecisionFigures::getObjectiveAfter).orElse(null),
         further,
         cost.name(),
+        published.getCost() == null ? null : published.getCost().getProfile().getBytesPerSecond(),
+        speeds,
         cost.roundSeconds(before.keptPerLayer()),
         cost.roundSeconds(after.keptPerLayer()),
         IntStream.range(0, run.layout().prunable().size())

@@ -55,7 +55,7 @@ public final class InitialPruner {
    *     at least 0
    * @param stableDecisions stable decisions in a row that end the stage, at least 1
    * @param maxDecrease fraction of each layer's active weights that a decision offers for removal,
-   *     in [0, 1)
+   *     in [0, 1). With 0, the stage only trains
    * @param batchSize samples per step, at least 1
    * @param learningRate above 0
    */
@@ -81,11 +81,12 @@ public final class InitialPruner {
      * @param localRound from 1
      * @param trainAccuracy as last evaluated
      * @param decisions mask decisions so far
-     * @param density fraction of prunable weights that is active
+     * @param steps SGD steps in this local round
+     * @param mask the mask after it
      * @return whether to continue; otherwise the stage ends with the model as it is
      * @throws CancellationException to end the stage without a result
      */
-    boolean completed(int localRound, double trainAccuracy, int decisions, double density);
+    boolean completed(int localRound, double trainAccuracy, int decisions, int steps, Mask mask);
   }
 
   /**
@@ -187,15 +188,23 @@ public final class InitialPruner {
           }
         }
         train(round);
-        if (start > 0 && (round - start) % config.decideEvery() == 0 && accuracy() >= learnt) {
+        if (prunes()
+            && start > 0
+            && (round - start) % config.decideEvery() == 0
+            && accuracy() >= learnt) {
           decide();
         }
-        if (!progress.completed(round, accuracy, decisions, mask.density())) {
+        if (!progress.completed(
+            round, accuracy, decisions, samplesPerRound / network.batch(), mask)) {
           break;
         }
       }
       network.store(parameters);
       return new Result(parameters, mask);
+    }
+
+    private boolean prunes() {
+      return config.maxDecrease() > 0;
     }
 
     private void train(int round) {
@@ -205,7 +214,8 @@ public final class InitialPruner {
         batch.forward(data, samples, next);
         next = (next + network.batch()) % samples.length;
         lossSum += batch.lossSum();
-        network.train(batch.logitGradient(), rate, Collect.ACTIVE_SQUARES);
+        network.train(
+            batch.logitGradient(), rate, prunes() ? Collect.ACTIVE_SQUARES : Collect.NOTHING);
       }
       if (!Double.isFinite(lossSum)) {
         throw new IllegalStateException(

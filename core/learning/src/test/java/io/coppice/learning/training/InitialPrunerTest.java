@@ -127,7 +127,7 @@ class InitialPrunerTest {
   @Test
   void endsAfterEnoughStableDecisions() throws Exception {
     // No weights are offered for removal, so every decision but the first is stable.
-    InitialPruner.Config nothing = new InitialPruner.Config(40, 60, 1, 2, 0, 0, 3, 0, 20, 0.1);
+    InitialPruner.Config nothing = new InitialPruner.Config(40, 60, 1, 2, 0, 0, 3, 1e-9, 20, 0.1);
     List<Report> reports = new ArrayList<>();
     prune(nothing, reports);
     assertThat(reports).hasSize(7).last().extracting(Report::decisions).isEqualTo(4);
@@ -149,7 +149,7 @@ class InitialPrunerTest {
             IntStream.range(0, 40).map(i -> i % 4 / 3).toArray());
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
 
-    InitialPruner.Result result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _) -> true);
+    InitialPruner.Result result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _, _) -> true);
 
     assertThat(result.mask().density()).isEqualTo(1);
   }
@@ -165,7 +165,7 @@ class InitialPrunerTest {
                     initial,
                     COST,
                     1,
-                    (round, accuracy, decisions, density) -> {
+                    (round, _, _, _, _) -> {
                       rounds.add(round);
                       Thread.currentThread().interrupt();
                       return true;
@@ -180,16 +180,23 @@ class InitialPrunerTest {
     InitialPruner.Result expected = prune(withMaxRounds(rounds), new ArrayList<>());
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
     InitialPruner.Result result =
-        pruner.prune(data, initial, COST, SEED, (round, _, _, _) -> round < rounds);
+        pruner.prune(data, initial, COST, SEED, (round, _, _, _, _) -> round < rounds);
     assertThat(result.mask()).isEqualTo(expected.mask());
     assertThat(result.parameters()).isEqualTo(expected.parameters());
+  }
+
+  @Test
+  void withoutDecreaseItTrainsAllRounds() {
+    List<Report> reports = new ArrayList<>();
+    prune(new InitialPruner.Config(40, 12, 1, 1, 0, 0.1, 2, 0, 20, 0.1), reports);
+    assertThat(reports).hasSize(12).allMatch(report -> report.density() == 1);
   }
 
   @Test
   void rejectsTooFewSamples() {
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
     assertThatThrownBy(
-            () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (r, a, d, y) -> true))
+            () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (_, _, _, _, _) -> true))
         .hasMessageContaining("needs a batch of 20 samples, not 19");
   }
 
@@ -207,8 +214,8 @@ class InitialPrunerTest {
         initial,
         COST,
         SEED,
-        (round, accuracy, decisions, density) ->
-            reports.add(new Report(round, accuracy, decisions, density)));
+        (round, accuracy, decisions, _, mask) ->
+            reports.add(new Report(round, accuracy, decisions, mask.density())));
   }
 
   private int firstDecision() {

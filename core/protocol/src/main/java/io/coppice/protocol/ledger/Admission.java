@@ -64,7 +64,11 @@ public final class Admission {
         .or(() -> blinding(submission))
         .or(() -> basis(submission))
         .or(() -> shards(submission.getShards()))
-        .or(() -> proposedMask(submission.getProposedMask()));
+        .or(() -> proposedMask(submission.getProposedMask()))
+        .or(
+            () ->
+                FleetCost.fault(run, run.statesCostIn(round), submission.getCostProfile())
+                    .map(why -> new Fault(RejectReason.MALFORMED, why)));
   }
 
   /**
@@ -212,8 +216,9 @@ public final class Admission {
       return Optional.empty();
     }
     try {
-      LogTensors.fromLog(run.layout(), proposed);
-      return Optional.empty();
+      return LogTensors.fromLog(run.layout(), proposed).density() < 1 && run.prunesNothing()
+          ? fault(RejectReason.MALFORMED, "The run prunes nothing, but the proposed mask does.")
+          : Optional.empty();
     } catch (IllegalArgumentException e) {
       return fault(RejectReason.MALFORMED, "The proposed mask does not fit: %s", e.getMessage());
     }

@@ -16,12 +16,9 @@ import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
-import io.coppice.schemas.CostCoefficients;
-import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -66,22 +63,11 @@ public final class ModelRules {
           mask.getActiveParameters(),
           mask.getDensity());
     }
-    if (mask.getCost() != null && !asksForCost(run, mask)) {
-      return inField(
-          "cost",
-          MALFORMED,
-          "The mask has a cost of its own (%s), which the run does not ask for.",
-          mask.getCost().getName());
-    }
-    return Optional.empty();
-  }
-
-  private static boolean asksForCost(RunDefinition run, MaskPublished mask) {
-    CostCoefficients cost = mask.getCost();
-    return mask.getOrigin() == MaskOrigin.RECONFIGURATION
-        && run.fleetQuantile().isPresent()
-        && Objects.equals(run.fleetQuantile().getAsDouble(), cost.getFleetQuantile())
-        && cost.getComputationSecondsPerWeight().size() == run.layout().prunable().size();
+    return FleetCost.fault(
+            run,
+            round != run.firstRound() && run.statesCostIn(round - 1),
+            mask.getCost() == null ? null : mask.getCost().getProfile())
+        .flatMap(why -> inField("cost", MALFORMED, "%s", why));
   }
 
   /**

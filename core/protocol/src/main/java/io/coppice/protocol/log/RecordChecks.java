@@ -137,8 +137,14 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     switch (metric.getEvent()) {
       case AgentRound report -> checkSender(report.getAgentId(), report.getRound());
       case AgentAbsent absent -> throwIf(Fault.ofName("Agent id", absent.getAgentId()));
-      case InitialPruningProgress progress ->
-          throwIf(Fault.ofName("Agent id", progress.getAgentId()));
+      case InitialPruningProgress progress -> {
+        throwIf(Fault.ofName("Agent id", progress.getAgentId()));
+        if (progress.getEstimatedSeconds() < 0
+            || !Double.isFinite(progress.getEstimatedSeconds())) {
+          throw new UnfitRecordException(
+              Reason.MALFORMED, "%s is not a time.", progress.getEstimatedSeconds());
+        }
+      }
       default -> {}
     }
     if (metric.getEvent() instanceof RoundEvaluated evaluated

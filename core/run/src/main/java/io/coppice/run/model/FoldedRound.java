@@ -1,9 +1,9 @@
 package io.coppice.run.model;
 
 import io.coppice.common.model.Mask;
-import io.coppice.pruning.CostModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.RoundOutcome;
+import io.coppice.schemas.MeasuredCost;
 import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;
 
@@ -21,6 +21,8 @@ import java.nio.ByteBuffer;
  * @param upload sum of what agents uploaded for the next mask decision; null if there is none
  * @param proposed the mask that initial pruning proposes; null in other rounds, or without {@link
  *     FoldDetail#DECISIONS}
+ * @param cost what the contributors have measured for the next mask; null if nothing, or without
+ *     {@link FoldDetail#DECISIONS}
  * @param deltas digest of the round's deltas, as agents sign it
  * @param sum the round's aggregate if the algorithm solves a head; otherwise null
  */
@@ -33,6 +35,7 @@ public record FoldedRound(
     float[] delta,
     float[] upload,
     Mask proposed,
+    MeasuredCost cost,
     ByteBuffer deltas,
     long[] sum) {
 
@@ -47,7 +50,7 @@ public record FoldedRound(
   }
 
   /** This round as the input of a mask decision. */
-  public RoundOutcome outcome(TrainingPlan run, CostModel cost) {
-    return new RoundOutcome(run, cost, round(), mask, before, delta, after, upload);
+  public RoundOutcome outcome(TrainingPlan run) {
+    return new RoundOutcome(run, run.cost(cost), round(), mask, before, delta, after, upload);
   }
 }

@@ -5,6 +5,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
+import io.coppice.protocol.ledger.FleetCost;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
@@ -18,8 +19,8 @@ import io.coppice.run.Values;
 import io.coppice.run.validation.ValidationSums;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MeasuredCost;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.ShardKind;
@@ -32,9 +33,11 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * The model of a run, folded from its records. They may come in any order. The fold starts from a
@@ -59,8 +62,8 @@ public final class ModelFold {
   private final Map<Integer, Parts> importances = new HashMap<>();
   private final TreeMap<Integer, MaskPublished> masks = new TreeMap<>();
 
-  /** The masks that agents have proposed in initial pruning, by their submission's digest. */
-  private final Map<ByteBuffer, List<LayerMask>> proposals = new HashMap<>();
+  /** The submissions with a proposed mask or measured costs, by round and digest. */
+  private final Map<Integer, Map<ByteBuffer, UpdateSubmitted>> submissions = new HashMap<>();
 
   /** Never changed, because others may still train from it. A round creates a new one. */
   private float[] parameters;
@@ -200,9 +203,7 @@ public final class ModelFold {
     closed.keySet().removeIf(r -> r < round);
     deltas.keySet().removeIf(r -> r < round);
     importances.keySet().removeIf(r -> r < round);
-    if (!RunDefinition.isInitialPruning(round)) {
-      proposals.clear();
-    }
+    submissions.keySet().removeIf(r -> r < round);
   }
 
   /** Adds a mask. It applies from its effective round. */
@@ -247,9 +248,10 @@ public final class ModelFold {
 
   /** Adds a submission, admitted or not. Only needed with {@link FoldDetail#DECISIONS}. */
   public void onSubmission(UpdateSubmitted submission) {
-    if (submission.getRound() >= nextRound
-        && RunDefinition.isInitialPruning(submission.getRound())) {
-      proposals.put(ContentDigest.of(submission), submission.getProposedMask());
+    if (submission.getRound() >= nextRound && needsSubmissions(submission.getRound())) {
+      submissions
+          .computeIfAbsent(submission.getRound(), _ -> new HashMap<>())
+          .put(ContentDigest.of(submission), submission);
       if (!closed.isEmpty()) {
         advance();
       }
@@ -269,7 +271,7 @@ public final class ModelFold {
       }
       FoldedRound folded = fold(round);
       closed.remove(nextRound);
-      proposals.clear();
+      submissions.remove(nextRound);
       nextRound++;
       listener.accept(folded);
     }
@@ -300,7 +302,15 @@ public final class ModelFold {
         detail == FoldDetail.DECISIONS && round.getImportance()
             ? importances.remove(nextRound).join()
             : null;
-    Mask proposed = isInitialPruning() ? proposed(round) : null;
+    Mask proposed = null;
+    MeasuredCost cost = null;
+    if (needsSubmissions(nextRound)) {
+      List<UpdateSubmitted> admitted = admitted(round).toList();
+      if (RunDefinition.isInitialPruning(nextRound)) {
+        proposed = LogTensors.fromLog(run.layout(), admitted.getFirst().getProposedMask());
+      }
+      cost = run.statesCostIn(nextRound) ? FleetCost.of(run, admitted) : null;
+    }
     float[] before = parameters;
     if (skips) {
       server.skip();
@@ -321,18 +331,21 @@ public final class ModelFold {
         delta,
         upload,
         proposed,
+        cost,
         deltasDigest,
         run.algorithm().solvesHead() && !skips ? values.longs() : null);
   }
 
-  private Mask proposed(RoundClosed round) {
-    ByteBuffer submission = round.getContributors().getFirst().getSubmissionDigest();
-    return LogTensors.fromLog(run.layout(), proposals.get(submission));
+  /** The submissions of a round's contributors, with null for each that has not been read. */
+  private Stream<UpdateSubmitted> admitted(RoundClosed round) {
+    Map<ByteBuffer, UpdateSubmitted> read = submissions.getOrDefault(round.getRound(), Map.of());
+    return round.getContributors().stream().map(one -> read.get(one.getSubmissionDigest()));
   }
 
-  /** Whether the next round to fold proposes a mask that the listener needs. */
-  private boolean isInitialPruning() {
-    return detail == FoldDetail.DECISIONS && RunDefinition.isInitialPruning(nextRound);
+  /** Whether a round is folded only once {@link #onSubmission} has seen all its contributors. */
+  public boolean needsSubmissions(int round) {
+    return detail == FoldDetail.DECISIONS
+        && (RunDefinition.isInitialPruning(round) || run.statesCostIn(round));
   }
 
   private boolean isComplete(RoundClosed round) {
@@ -348,10 +361,7 @@ public final class ModelFold {
     boolean uploaded =
         !round.getImportance()
             || (importance != null && importance.isComplete(round, shape.importanceValues()));
-    return uploaded
-        && (!isInitialPruning()
-            || round.getContributors().stream()
-                .allMatch(c -> proposals.containsKey(c.getSubmissionDigest())));
+    return uploaded && (!needsSubmissions(nextRound) || admitted(round).allMatch(Objects::nonNull));
   }
 
   private void applyDueMask() {

@@ -296,8 +296,8 @@ public final class RunFollower implements AutoCloseable {
   }
 
   /**
-   * Starts from the initial model. That works if the log has lost its checkpoints, because the
-   * aggregates lead to the same model.
+   * Starts from the initial model, which has no checkpoint if it follows from the seed. That also
+   * works if the log has lost its checkpoints, because the aggregates lead to the same model.
    */
   private Optional<Checkpoints.Checkpoint> initialModel() {
     List<Long> beginnings = Collections.nCopies(reader.partitions(Topic.AGGREGATES), 0L);

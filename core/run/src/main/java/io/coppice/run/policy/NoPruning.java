@@ -1,10 +1,13 @@
 package io.coppice.run.policy;
 
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
+import java.util.List;
 
 /** Federated averaging (FedAvg): the mask never changes. */
 public final class NoPruning implements MaskPolicy {
@@ -17,6 +20,12 @@ public final class NoPruning implements MaskPolicy {
   @Override
   public String summary() {
     return "federated averaging (FedAvg), nothing is pruned";
+  }
+
+  /** Here that stage only trains, so that FedAvg can have PruneFL's warm start. */
+  @Override
+  public List<Setting<?>> settings() {
+    return List.of(Settings.INITIAL_PRUNING);
   }
 
   @Override

@@ -26,6 +26,12 @@ public final class PruneFl implements MaskPolicy {
 
   public static final String NAME = "prunefl";
 
+  /** A round's time as a multiple of its fixed part. Beyond it, the weights dominate the round. */
+  private static final int FAR_TOO_LARGE = 4;
+
+  /** Larger steps have cost accuracy. */
+  private static final double LARGEST_DOUBLE_STEP = 0.5;
+
   @Override
   public String name() {
     return NAME;
@@ -85,9 +91,7 @@ public final class PruneFl implements MaskPolicy {
   private static PruningDecision decide(RoundOutcome round) {
     TrainingRun run = round.run().definition();
     PruningPolicy policy = run.getPruning();
-    double decrease =
-        ReconfigurationSchedule.decrease(
-            round.round(), policy.getMaxDecrease(), policy.getHalfLife());
+    double decrease = decrease(round);
     OptionalDouble bound = bound(policy, round.round(), run.getRounds());
     MaskDecision.Result result =
         MaskDecision.decide(
@@ -99,6 +103,23 @@ public final class PruneFl implements MaskPolicy {
         result.objectiveAfter(),
         result.stopReason().name().toLowerCase(Locale.ROOT),
         bound.isPresent() ? Map.of("bound", bound.getAsDouble()) : Map.of());
+  }
+
+  /**
+   * The share of each layer that is offered for removal. The paper's share is made for constant
+   * costs. A model that is far too large for its measured costs gets twice that share, up to a
+   * half.
+   */
+  private static double decrease(RoundOutcome round) {
+    PruningPolicy policy = round.run().definition().getPruning();
+    double usual =
+        ReconfigurationSchedule.decrease(
+            round.round(), policy.getMaxDecrease(), policy.getHalfLife());
+    double seconds = round.cost().roundSeconds(round.mask().keptPerLayer());
+    boolean isFarTooLarge =
+        round.run().statesCostIn(round.round())
+            && seconds > FAR_TOO_LARGE * round.cost().fixedSeconds();
+    return isFarTooLarge ? Math.max(usual, Math.min(2 * usual, LARGEST_DOUBLE_STEP)) : usual;
   }
 
   /** One agent can make a sum negative or infinite, and the run must still get its mask. */

@@ -17,6 +17,7 @@ import java.util.Arrays;
 final class Costs {
 
   private static final String MEASURED = "measured";
+  private static final double MEDIAN = 0.5;
   private static final String FILE = "file:";
 
   static final SettingType<String> TYPE =
@@ -30,7 +31,9 @@ final class Costs {
 
   private static String name(CostCoefficients cost) {
     Double quantile = cost.getFleetQuantile();
-    return quantile == null ? cost.getName() : quantile == 1 ? MEASURED : MEASURED + ":" + quantile;
+    return quantile == null
+        ? cost.getName()
+        : quantile == MEDIAN ? MEASURED : MEASURED + ":" + quantile;
   }
 
   private static CostCoefficients read(String text, TrainingRun run) {
@@ -41,12 +44,14 @@ final class Costs {
     Double quantile = null;
     if (measured) {
       quantile =
-          text.equals(MEASURED) ? 1 : Double.parseDouble(text.substring(MEASURED.length() + 1));
+          text.equals(MEASURED)
+              ? MEDIAN
+              : Double.parseDouble(text.substring(MEASURED.length() + 1));
       if (!(quantile > 0 && quantile <= 1)) {
         return null;
       }
     }
-    // The paper's figures apply until an agent has published its own.
+    // With measured costs, the paper's figures decide nothing. They only give estimates to compare.
     String name = measured ? "paper" : text;
     int localSteps = run.getTraining().getLocalSteps();
     CostModel model;

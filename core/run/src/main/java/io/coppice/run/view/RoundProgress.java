@@ -14,7 +14,8 @@ import java.util.Optional;
  * @param bytesDown the same for those that they read. Neither counts keepers or network protocols
  * @param seconds time since the previous round closed, without time in which the run was stopped or
  *     all agents were gone
- * @param estimatedSeconds estimate by the current cost model, under the next mask
+ * @param estimatedSeconds estimate by the definition's cost model, under the next mask. For initial
+ *     pruning it covers all steps
  * @param trainSeconds mean time of local training
  */
 public record RoundProgress(

@@ -97,7 +97,9 @@ public record RunStatus(
     }
     return round >= 0
         ? (run.run().algorithm().trainsNetwork() ? "trains round " : "sums round ") + round
-        : "prunes its first model" + run.initialPruning().map(RunStatus::text).orElse("");
+        : (run.run().prunesNothing() ? "trains" : "prunes")
+            + " its first model"
+            + run.initialPruning().map(RunStatus::text).orElse("");
   }
 
   private static String text(InitialPruningProgress progress) {

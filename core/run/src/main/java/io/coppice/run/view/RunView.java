@@ -31,6 +31,7 @@ import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.InitialPruningProgress;
+import io.coppice.schemas.LinkProbe;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
@@ -139,12 +140,13 @@ public final class RunView implements AutoCloseable {
   private final SlowAgents slow;
   private final Outages outages;
   private final ValidationCurve validation;
-  private CostModel cost;
+  private final CostModel cost;
 
   /** Null unless the run cuts to a budget. */
   private MaskPublished newestCut;
 
-  private InitialPruningProgress initialPruning;
+  private final Map<String, InitialPruningProgress> initialPruning = new HashMap<>();
+  private String pruner;
 
   /**
    * @param at the broker's time
@@ -294,6 +296,9 @@ public final class RunView implements AutoCloseable {
     switch (event) {
       case LedgerEvent.Opened(var round) -> {
         opened = round;
+        if (RunDefinition.isInitialPruning(round.getRound())) {
+          pruner = round.getParticipants().getFirst();
+        }
         slow.take(round);
         newestRejections.removeIf(rejected -> rejected.getRound() < round.getRound());
       }
@@ -352,7 +357,6 @@ public final class RunView implements AutoCloseable {
   private void take(MaskPublished mask) {
     masks.put(mask.getEffectiveRound(), MaskSize.of(run, mask));
     newestCut = cutsToBudget() ? mask : null;
-    cost = run.cost(mask);
   }
 
   private void takeMetric(Object observed, long at) {
@@ -372,7 +376,7 @@ public final class RunView implements AutoCloseable {
         round.bytesUp += event.getBytesUp();
         round.bytesDown += event.getBytesDown();
       }
-      case InitialPruningProgress event -> initialPruning = event;
+      case InitialPruningProgress event -> initialPruning.put(event.getAgentId(), event);
       case AgentAbsent event -> {
         if (Absence.isGenuine(run, event)) {
           absent.put(event.getAgentId(), new Absent(event, at));
@@ -386,6 +390,7 @@ public final class RunView implements AutoCloseable {
       }
       case RoundValidated event -> validation.take(event);
       case SumSkipped event -> skipped.add(event.getRound());
+      case LinkProbe _ -> {}
       case RunArchived _ -> isArchived = true;
       default -> throw new IllegalStateException("unknown metric");
     }
@@ -669,9 +674,15 @@ public final class RunView implements AutoCloseable {
     return Math.max(-1, records.state().lastClosedRound());
   }
 
-  /** Progress of initial pruning; empty if there is none. */
+  /** Estimates initial pruning: its steps, and one transfer of the remaining weights. */
+  private double warmStartSeconds(MaskSize after) {
+    return initialPruning().map(InitialPruningProgress::getEstimatedSeconds).orElse(0.0)
+        + cost.communicationSecondsPerWeight() * IntStream.of(after.keptPerLayer()).sum();
+  }
+
+  /** Progress of the agent that was asked last for initial pruning; empty if there is none. */
   public Optional<InitialPruningProgress> initialPruning() {
-    return Optional.ofNullable(initialPruning);
+    return Optional.ofNullable(initialPruning.get(pruner));
   }
 
   /**
@@ -689,14 +700,6 @@ public final class RunView implements AutoCloseable {
   /** The newest mask; empty before the first. */
   public Optional<MaskSize> mask() {
     return Optional.ofNullable(masks.lastEntry()).map(Map.Entry::getValue);
-  }
-
-  /**
-   * The cost model of the newest mask if agents measure costs, else the run's own. It estimates all
-   * rounds, so their sum is comparable.
-   */
-  public CostModel cost() {
-    return cost;
   }
 
   /** On the weights that round 0 starts from; only of a model that came with them. */
@@ -742,7 +745,7 @@ public final class RunView implements AutoCloseable {
             round.bytesUp,
             round.bytesDown,
             clock.seconds(number),
-            cost.roundSeconds(mask.keptPerLayer()),
+            number < 0 ? warmStartSeconds(mask) : cost.roundSeconds(mask.keptPerLayer()),
             round.trainSeconds / Math.max(1, round.reports)));
   }
 
@@ -931,6 +934,12 @@ public final class RunView implements AutoCloseable {
   /** The mask that a closed round was trained with. */
   MaskSize maskIn(int round) {
     return masks.floorEntry(round).getValue();
+  }
+
+  /** Like {@link #rounds}, but begins with initial pruning if the run has it. */
+  public List<RoundProgress> roundsWithWarmStart() {
+    return Stream.concat(round(RunDefinition.INITIAL_PRUNING_ROUND).stream(), rounds().stream())
+        .toList();
   }
 
   /** All closed rounds from 0, in order. */

@@ -71,6 +71,23 @@ class MaskPolicyTest {
     assertThat(second.figures()).isEqualTo(Map.of("pruning", 2.0));
   }
 
+  @Test
+  void onlyMeasuredCostsHastenAModelThatIsFarTooLarge() {
+    assertThat(decrease(0.5, 700)).isEqualTo(0.5);
+    assertThat(decrease(0.5, 500)).isEqualTo(decrease(null, 700)).isLessThanOrEqualTo(0.3);
+  }
+
+  private static double decrease(Double fleetQuantile, int weights) {
+    TrainingRun.Builder definition = PolicyRun.definition("prunefl", null);
+    definition.getCost().setFleetQuantile(fleetQuantile);
+    TrainingPlan run = PolicyRun.scheduled(definition, PolicyRun.layout(weights));
+    float[] zeros = new float[weights];
+    return MaskPolicy.named("prunefl")
+        .begin(run)
+        .decide(PolicyRun.round(run, 50, Mask.full(run.layout()), zeros, zeros))
+        .decrease();
+  }
+
   /** A partner can send negative values, or finite ones whose sum overflows. */
   @Test
   void pruneFlDecidesDespiteImpossibleImportance() {

@@ -3,6 +3,7 @@ package io.coppice.page.live;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Figures;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.LedgerEvent;
@@ -249,14 +250,14 @@ final class LiveRun {
       json.put("removed", decision.getRemoved().stream().mapToInt(Integer::intValue).sum());
       json.put("regrown", decision.getRegrown().stream().mapToInt(Integer::intValue).sum());
     }
+    if (mask.getCost() != null) {
+      json.put("link", Figures.speed(mask.getCost().getProfile().getBytesPerSecond()));
+      json.put("statements", mask.getCost().getStatements().size());
+    }
     masks.put(mask.getVersion(), new Mask(version, LogPosition.of(entry), json));
     int before = mask.getEffectiveRound() - 1;
     if (before >= run().firstRound()) {
       change(before).decidedAt = entry.timestamp();
-    }
-
-    if (mask.getCost() != null) {
-      rounds.keySet().forEach(this::change); // the estimates of the rounds have changed
     }
   }
 

@@ -12,11 +12,16 @@ import io.coppice.run.Values;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Initial pruning: one agent prunes the model on its own data before round 0. */
+/**
+ * Initial pruning: one agent trains and prunes the model on its own data before round 0. Under the
+ * policy {@code none}, it only trains.
+ */
 record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
 
   /** Local rounds of initial pruning between two reports. */
@@ -40,21 +45,22 @@ record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
             stage.getStartAccuracy(),
             stage.getStableTolerance(),
             stage.getStableDecisions(),
-            run.definition().getPruning().getMaxDecrease(),
+            run.prunesNothing() ? 0 : run.definition().getPruning().getMaxDecrease(),
             training.getBatchSize(),
             training.getLearningRate());
     AtomicLong start = new AtomicLong();
+    InitialPruningProgress.Builder done = InitialPruningProgress.newBuilder().setAgentId(agentId);
     InitialPruner.Progress progress =
-        (localRound, trainAccuracy, decisions, density) -> {
+        (localRound, trainAccuracy, decisions, steps, mask) -> {
+          double seconds =
+              run.cost().trainingSeconds(mask.keptPerLayer()) * steps / training.getLocalSteps();
+          done.setLocalRound(localRound)
+              .setTrainAccuracy(trainAccuracy)
+              .setDecisions(decisions)
+              .setDensity(mask.density())
+              .setEstimatedSeconds(done.getEstimatedSeconds() + seconds);
           if (localRound % REPORT_EVERY == 0) {
-            turn.report(
-                InitialPruningProgress.newBuilder()
-                    .setAgentId(agentId)
-                    .setLocalRound(localRound)
-                    .setTrainAccuracy(trainAccuracy)
-                    .setDecisions(decisions)
-                    .setDensity(density)
-                    .build());
+            turn.report(done.build());
           }
           return continues(localRound, ClientUpdate.secondsSince(start.get()));
         };
@@ -67,9 +73,16 @@ record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
                 start.set(System.nanoTime());
                 return pruner.prune(samples, model.parameters(), turn.cost(), seed, progress);
               });
+      if (done.getLocalRound() % REPORT_EVERY != 0) {
+        turn.report(done.build());
+      }
       float[] delta = result.parameters();
       for (int i = 0; i < delta.length; i++) {
         delta[i] -= model.parameters()[i];
+      }
+      if (run.encoding(ShardKind.DELTA) == TensorEncoding.INT8) {
+        // This encoding skips zeros. A weight that grows again then starts from its initial value.
+        result.mask().zeroPruned(delta);
       }
       return Optional.of(
           new ClientUpdate(
