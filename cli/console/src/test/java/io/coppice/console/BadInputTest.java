@@ -134,7 +134,6 @@ class BadInputTest {
           --policies prunefl,iterative --rounds 30 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 30.
           --policies none,prunefl --max-size 20kB | --policies: none of them cuts to a budget; add units, or leave the budget out.
           --accuracies 0.9,1.5           | --accuracies has 1.5; they must be above 0 and at most 1.
-          --set cost=measured            | cost is measured; a comparison needs the same cost model for all runs, paper or file:PATH.
           --rounds 0                     | --rounds is 0; it must be a whole number of at least 1.
           """)
   void comparisonNamesBadInputAndWritesNothing(String options, String sentence) {

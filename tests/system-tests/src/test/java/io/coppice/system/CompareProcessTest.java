@@ -7,6 +7,8 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;
@@ -54,6 +56,45 @@ class CompareProcessTest {
     assertThat(refused.err())
         .contains("holds run comparison-none with training.learning-rate 0.1, not 0.3");
     everyRunHolds(out, 3);
+  }
+
+  @Test
+  void fedAvgGetsTheSameWarmStart() throws Exception {
+    Path data = SmallMnist.write(temporary.resolve("data"), 200, 50);
+    Path out = temporary.resolve("warm");
+    List<String> options = options(data, out, "prunefl");
+    options.set(options.indexOf("pruning.initial=false"), "pruning.initial=true");
+    options.addAll(List.of("--set", "pruning.initial.decide-every=1"));
+    CommandRun compared = run(options);
+    assertThat(compared.exitCode()).as(compared.toString()).isZero();
+    assertThat(compared.out()).contains("Comparing prunefl, none, none-warm");
+
+    try (EmbeddedCluster cluster = EmbeddedCluster.start(out, 0);
+        RunView pruned = view(cluster, "prunefl");
+        RunView warm = view(cluster, "none-warm");
+        RunView cold = view(cluster, "none")) {
+      InitialPruningProgress start = pruned.initialPruning().orElseThrow();
+      InitialPruningProgress same = warm.initialPruning().orElseThrow();
+      assertThat(same.getLocalRound()).isEqualTo(start.getLocalRound()).isLessThan(200);
+      assertThat(same.getAgentId()).isEqualTo(start.getAgentId());
+      assertThat(warm.mask().orElseThrow().density()).isOne();
+      assertThat(warm.round(-1).orElseThrow().estimatedSeconds())
+          .isGreaterThan(same.getEstimatedSeconds());
+      assertThat(same.getEstimatedSeconds()).isGreaterThan(start.getEstimatedSeconds());
+      assertThat(pruned.run().statesCostIn(-1)).isTrue();
+      assertThat(cold.run().firstRound()).isZero();
+      assertThat(cold.round(0).orElseThrow().bytesDown())
+          .as("nobody downloads initial weights")
+          .isLessThan(cold.run().layout().size());
+    }
+    everyRunHolds(out, 3);
+  }
+
+  private static RunView view(EmbeddedCluster cluster, String rival) {
+    EventLog log = EventLog.of(cluster.config());
+    return new RunView(
+            log, TrainingPlans.find(log, Optional.of("comparison-" + rival)).orElseThrow())
+        .readHistory();
   }
 
   @Test

@@ -18,20 +18,23 @@ import io.coppice.run.AgentData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Trains with several policies on the same data, seed and agents. The page draws the runs side by
@@ -41,6 +44,9 @@ public final class Comparison {
 
   /** The policy whose density others take over. */
   private static final String SOURCE = "prunefl";
+
+  /** FedAvg after the same training by one agent that the source run begins with. */
+  private static final String WARM = "none-warm";
 
   /** Replaces the density of the source run while settings are checked. */
   private static final double UNKNOWN = 0.5;
@@ -61,12 +67,20 @@ public final class Comparison {
       Path out,
       List<Double> accuracies) {}
 
+  /**
+   * What other runs take over from the finished PruneFL run.
+   *
+   * @param start how its warm start has ended; empty if it has none
+   */
+  private record Source(double density, Optional<InitialPruningProgress> start) {}
+
   private final Options options;
   private final PrintWriter out;
   private final Consumer<Path> openLogFile;
 
   private final ComparisonTable table;
   private LocalData data;
+  private Optional<Source> source = Optional.empty();
 
   /**
    * @param openLogFile called with the file for log lines, once the directory has been checked
@@ -97,16 +111,21 @@ public final class Comparison {
             Purpose.COMPARISON);
     // Also checks runs that will take over something from another one, which is not there yet.
     List<TrainingRun> runs =
-        options.policies.stream().map(policy -> plan(policy, UNKNOWN).definition()).toList();
+        rivals().stream().map(rival -> plan(rival, Optional.empty()).definition()).toList();
     runs.forEach(data::share);
     options.policies.stream()
-        .flatMap(policy -> plan(policy, UNKNOWN).diagnostics().stream())
+        .flatMap(policy -> plan(policy, Optional.empty()).diagnostics().stream())
         .distinct()
         .filter(Diagnostic::isWarning)
         .forEach(out::println);
     data.prepare("--out", options.out, openLogFile);
     DiskSpace.warning("--out", options.out, runs).ifPresent(out::println);
-    say("Comparing %s", String.join(", ", options.policies));
+    say("Comparing %s", String.join(", ", rivals()));
+    if (rivals().contains(WARM)) {
+      say(
+          "With %s, one agent trains before round 0. FedAvg runs with that warm start (%s) and without (none).",
+          SOURCE, WARM);
+    }
     Interruptible.run(
         () -> {
           try (Federation federation = Federation.start(options.out, 0, data.test(), out)) {
@@ -126,21 +145,16 @@ public final class Comparison {
           .filter(note -> note.isWarning() && !told.contains(note))
           .forEach(out::println);
     }
+    List<String> rivals = rivals();
     say(
         "Watch the runs side by side in a browser: %s/#/compare?runs=%s",
-        federation.page(),
-        options.policies.stream().map(Comparison::runId).collect(Collectors.joining(",")));
-    int trained = 0;
-    for (boolean needsSource : new boolean[] {false, true}) {
-      for (String policy : options.policies) {
-        if (needsSource(policy) == needsSource) {
-          say("%n%s (%d of %d)", policy, ++trained, options.policies.size());
-          train(policy, federation);
-        }
-      }
+        federation.page(), rivals.stream().map(Comparison::runId).collect(Collectors.joining(",")));
+    for (String rival : rivals) {
+      say("%n%s (%d of %d)", rival, rivals.indexOf(rival) + 1, rivals.size());
+      train(rival, federation);
     }
     table.print(out);
-    say("%nThe figures are in %s. To see the curves again:", options.out);
+    say("%nThe figures are in %s. To see the scores against the clock:", options.out);
     say("  %s page --dir %s", Shell.coppice(), Shell.quoted(options.out));
   }
 
@@ -148,10 +162,42 @@ public final class Comparison {
     out.printf(line + "%n", values);
   }
 
-  private Plan plan(String policy, double density) {
+  /** The names of all runs, in the order in which they train. */
+  private List<String> rivals() {
+    Set<String> rivals = new LinkedHashSet<>();
+    options.policies.stream().sorted(Comparator.comparing(this::needsSource)).forEach(rivals::add);
+    if (rivals.contains(SOURCE) && warmStart() != null) {
+      rivals.addAll(List.of(RunDefinition.NO_PRUNING, WARM));
+    }
+    return List.copyOf(rivals);
+  }
+
+  private InitialPruning warmStart() {
+    return plan(SOURCE, Optional.empty()).definition().getInitialPruning();
+  }
+
+  private Plan plan(String rival, Optional<Source> known) {
+    if (rival.equals(WARM)) {
+      InitialPruning start = warmStart();
+      return RunPlanner.plan(
+          options
+              .given
+              .withPolicy(RunDefinition.NO_PRUNING)
+              .with(Settings.INITIAL_PRUNING, true)
+              .with(Settings.INITIAL_SAMPLES, start.getSamples())
+              .with(Settings.INITIAL_DEADLINE, start.getDeadlineMillis())
+              .with(
+                  Settings.INITIAL_MAX_ROUNDS,
+                  known
+                      .flatMap(Source::start)
+                      .map(InitialPruningProgress::getLocalRound)
+                      .orElse(start.getMaxRounds())),
+          data.facts());
+    }
+    double density = known.map(Source::density).orElse(UNKNOWN);
     return RunPlanner.plan(
-        options.given.withPolicy(policy),
-        needsSource(policy) ? data.facts().withRivalDensity(density) : data.facts());
+        options.given.withPolicy(rival),
+        needsSource(rival) ? data.facts().withRivalDensity(density) : data.facts());
   }
 
   /** Whether a policy takes over the density of the finished prunefl run. */
@@ -188,16 +234,11 @@ public final class Comparison {
             "--accuracies has " + accuracy + "; they must be above 0 and at most 1.");
       }
     }
-    if (options.given.get(Settings.COST).filter(cost -> cost.startsWith("measured")).isPresent()) {
-      throw UserError.badInput(
-          "cost is measured; a comparison needs the same cost model for all runs, paper or"
-              + " file:PATH.");
-    }
   }
 
   private void train(String policy, Federation federation) throws InterruptedException {
     EventLog log = federation.log();
-    Plan plan = plan(policy, needsSource(policy) ? sourceDensity(log) : UNKNOWN);
+    Plan plan = plan(policy, source);
     TrainingRun run = plan.named(runId(policy));
     TrainingPlan defined = federation.define(run, plan.weights(run), "The log holds", "--out");
     try (RunView view = new RunView(log, defined).readHistory()) {
@@ -205,19 +246,39 @@ public final class Comparison {
       if (!view.isComplete()) {
         federation.train(view, shares, data.link(), out);
       }
+      if (policy.equals(SOURCE)) {
+        source =
+            Optional.of(new Source(view.mask().orElseThrow().density(), view.initialPruning()));
+      }
+      if (policy.equals(WARM)) {
+        warnIfUnlike(
+            view.initialPruning().orElseThrow(), source.flatMap(Source::start).orElseThrow());
+      }
       table.add(policy, view);
       write(policy + ".csv", rounds(view));
       write("comparison.csv", table.csv());
     }
   }
 
+  private void warnIfUnlike(InitialPruningProgress own, InitialPruningProgress other) {
+    if (own.getLocalRound() != other.getLocalRound()
+        || !own.getAgentId().equals(other.getAgentId())) {
+      out.println(
+          Diagnostic.warning(
+              "unlike-warm-start",
+              "The warm starts differ: %s trained %d local rounds here, but %s %d for %s. A longer pruning.initial.deadline avoids that.",
+              own.getAgentId(),
+              own.getLocalRound(),
+              other.getAgentId(),
+              other.getLocalRound(),
+              SOURCE));
+    }
+  }
+
   /** The figures of all rounds, with the names of 'demo --report'. */
   private static String rounds(RunView view) {
     List<ObjectNode> rounds =
-        Stream.concat(
-                view.round(RunDefinition.INITIAL_PRUNING_ROUND).stream(), view.rounds().stream())
-            .map(round -> RunJson.of(view, round))
-            .toList();
+        view.roundsWithWarmStart().stream().map(round -> RunJson.of(view, round)).toList();
     List<String> columns = new ArrayList<>();
     rounds.getLast().fieldNames().forEachRemaining(columns::add); // it is evaluated
     StringBuilder csv = new StringBuilder(String.join(",", columns)).append('\n');
@@ -233,12 +294,6 @@ public final class Comparison {
 
   private static String runId(String policy) {
     return "comparison-" + policy;
-  }
-
-  /** The final density of the run that others take over from. */
-  private static double sourceDensity(EventLog log) {
-    TrainingPlan run = TrainingPlans.find(log, Optional.of(runId(SOURCE))).orElseThrow();
-    return log.masks(run).lastEntry().getValue().getDensity();
   }
 
   private void write(String name, String text) {

@@ -5,7 +5,6 @@ import static io.coppice.common.Figures.decimals;
 import static io.coppice.common.Figures.duration;
 
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
@@ -16,18 +15,16 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /** What each run took to reach given scores, and where it ended. */
 final class ComparisonTable {
 
   /**
-   * A run after one of its rounds, with all that it has spent until then.
+   * A run after one of its rounds, with all that it has spent until then, including a warm start.
    *
    * @param score on the test data; NaN if the round was not evaluated
    * @param parameters that are active
-   * @param estimatedSeconds by the cost model; initial pruning counts as 0, as in the paper on
-   *     PruneFL
+   * @param estimatedSeconds by the cost model of the definition
    * @param bytes sent and read by all agents
    */
   record Standing(
@@ -56,13 +53,9 @@ final class ComparisonTable {
     double estimated = 0;
     double seconds = 0;
     long bytes = 0;
-    List<RoundProgress> rounds =
-        Stream.concat(
-                run.round(RunDefinition.INITIAL_PRUNING_ROUND).stream(), run.rounds().stream())
-            .toList();
-    for (RoundProgress round : rounds) {
+    for (RoundProgress round : run.roundsWithWarmStart()) {
       scoreName = round.verdict().map(MetricsSummary::scoreName).orElse(scoreName);
-      estimated += round.round() < 0 ? 0 : round.estimatedSeconds();
+      estimated += round.estimatedSeconds();
       seconds += round.seconds();
       bytes += round.bytesUp() + round.bytesDown();
       standings.add(
@@ -111,6 +104,12 @@ final class ComparisonTable {
           .sorted(Comparator.comparingDouble(run -> seconds(run.getValue(), score)))
           .forEach(run -> print(run.getKey(), reaching(run.getValue(), score), out));
     }
+    if (runs.values().stream().anyMatch(run -> run.getFirst().round < 0)) {
+      out.printf("%nData and times include these warm starts:%n");
+      runs.entrySet().stream()
+          .filter(run -> run.getValue().getFirst().round < 0)
+          .forEach(run -> print(run.getKey(), Optional.of(run.getValue().getFirst()), out));
+    }
   }
 
   private static double seconds(List<Standing> run, double score) {
@@ -124,10 +123,10 @@ final class ComparisonTable {
     }
     Standing at = found.get();
     out.printf(
-        "%-16s %6d %9s %8s %10s %9s %9s %9s%n",
+        "%-16s %6s %9s %8s %10s %9s %9s %9s%n",
         policy,
-        at.round,
-        decimals(at.score, 4),
+        at.round < 0 ? "" : at.round,
+        Double.isNaN(at.score) ? "" : decimals(at.score, 4),
         decimals(at.density, 4),
         Figures.count(at.parameters),
         bytes(at.bytes),

@@ -21,7 +21,7 @@ class ComparisonTableTest {
     table.add(
         "prunefl",
         List.of(
-            new Standing(-1, Double.NaN, 0.25, 11_650, 0, 3, 20_000),
+            new Standing(-1, Double.NaN, 0.25, 11_650, 0.5, 3, 20_000),
             new Standing(0, 0.856, 0.25, 11_650, 1, 4.5, 40_000)));
     return table;
   }
@@ -41,6 +41,9 @@ class ComparisonTableTest {
             Until accuracy 0.85:
             prunefl               0    0.8560   0.2500     11,650   40.0 kB    4.50 s    1.00 s
             none                  2    0.9000   1.0000     40,400    600 kB    6.00 s      0:30
+
+            Data and times include these warm starts:
+            prunefl                             0.2500     11,650   20.0 kB    3.00 s    0.50 s
             """);
   }
 

@@ -10,15 +10,15 @@ const AXES = {
   bytes: { label: 'MB sent and received', step: (round) => (round.bytesUp + round.bytesDown) / 1e6 },
 };
 
-/** The axis in the address. */
-export function chosenAxis() {
+/** The axis in the address, or else the usual one. */
+export function chosenAxis(usual = 'round') {
   const name = route().settings.get('x');
-  return AXES[name] ?? AXES.round;
+  return AXES[name] ?? AXES[usual];
 }
 
-/** The position of every round on an axis. */
-export function positions(rounds, axis) {
-  let sum = 0;
+/** The position of every round on an axis. A warm start before them counts, too. */
+export function positions(rounds, axis, warmStart) {
+  let sum = (warmStart && axis.step?.(warmStart)) ?? 0;
   return rounds.map((round) => (axis.step ? (sum += axis.step(round)) : round.round));
 }
 
@@ -29,7 +29,7 @@ export function axisChoice(chosen) {
   return html`
     <div class="choice" role="group" aria-label="Horizontal axis">
       ${Object.entries(AXES).map(
-        ([name, axis]) => html`<button aria-pressed=${axis === chosen} @click=${() => choose({ x: axis.step ? name : null })}>by ${name}</button>`,
+        ([name, axis]) => html`<button aria-pressed=${axis === chosen} @click=${() => choose({ x: name })}>by ${name}</button>`,
       )}
     </div>
   `;

@@ -11,7 +11,7 @@ export function compareView(live) {
   const runs = live.wanted
     .map((id, r) => ({ id, status: live.statuses.get(id), run: live.details.get(id), colour: `--series-${r}` }))
     .filter(({ status, run }) => status && run.about);
-  const axis = chosenAxis();
+  const axis = chosenAxis('time');
   return html`
     <main>
       <h1>${count(runs.length, 'run')}, side by side</h1>
@@ -42,7 +42,7 @@ function scoreName(runs) {
 
 function closed(run) {
   return [...run.rounds.values()]
-    .filter((round) => round.round >= 0 && round.contributors !== undefined)
+    .filter((round) => round.contributors !== undefined)
     .sort((one, other) => one.round - other.round);
 }
 
@@ -71,7 +71,7 @@ function figures(runs) {
     ['density', ({ status }) => percent(status.density, 2)],
     ['rounds', ({ status }) => `${status.closedRounds} of ${status.rounds}`],
     ['sent by agents', ({ run }) => bytes(sum(run, 'bytesUp'))],
-    ['total round time', ({ run }) => `${sum(run, 'seconds').toFixed(1)} s`],
+    ['time', ({ run }) => `${sum(run, 'seconds').toFixed(1)} s`],
     ['time by the cost model', ({ run }) => `${sum(run, 'estimatedSeconds').toFixed(1)} s`],
   ];
   return html`<table>${heads(runs)}

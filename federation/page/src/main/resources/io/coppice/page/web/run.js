@@ -54,6 +54,7 @@ function momentOf(live, status, run) {
   const mask = masks.findLast((one) => one.effectiveRound <= number + 1) ?? masks[0];
   return {
     hasBegun: closed.length > 0,
+    warmStart: closed[0] < 0 ? run.rounds.get(closed[0]) : null,
     number,
     newest,
     pinned,
@@ -265,6 +266,7 @@ function legend({ mask, before }) {
           <span>after ${roundName(mask.effectiveRound - 1)}</span>
         `
       : nothing}
+    ${mask?.link ? html`<span>for a link of ${mask.link}, as measured by ${count(mask.statements, 'agent')}</span>` : nothing}
     <p>Each ring is a layer, each ray a neuron or channel, each leaf an agent.</p>
   `;
 }
@@ -289,7 +291,7 @@ function savings({ title = 'What pruning saved', rows = [], note, fault }) {
 
 function curves(status, moment) {
   const axis = chosenAxis();
-  const xs = positions(moment.closed, axis);
+  const xs = positions(moment.closed, axis, moment.warmStart);
   const zoom = route().settings.get('zoom')?.split('-').map(Number) ?? null;
   const cursor = moment.pinned ? xs[moment.closed.indexOf(moment.round)] : null;
   const pick = ({ detail }) => {
