@@ -1,0 +1,102 @@
+"""Slows all links in mid-run, lets them recover, and compares measured with fixed costs. Needs Linux and matplotlib.
+
+    python3 tests/benchmarks/changing_link.py RESULTS [SEED ...]
+
+Three agents train LeNet-5 on the digits, each through a relay and its own proxy. They are told nothing about the change.
+RESULTS gets the plot of the first seed, and keeps finished runs, so the same command resumes. A run takes 15 minutes.
+"""
+
+import itertools
+import json
+import pathlib
+import statistics
+import sys
+
+import matplotlib.pyplot as plt
+
+from against_flower import DIGITS, OURS, PARTNERS, Trial
+from coalition import found
+
+FAST, SLOW = 10e6, 64e3  # bits per second
+EVERY = 25  # rounds between two decisions
+FALL, RECOVERY, ROUNDS = 40, 150, 201
+COSTS = ["measured", "paper"]
+
+
+def printed_json(trial, *command):
+    program = trial.start(OURS, *command, "--json")
+    program.finish()
+    program.reader.join()
+    return [json.loads(line) for _, line in program.lines]
+
+
+def train(trial, cost):
+    """Returns the figures of each round."""
+    own = [trial.digits_of(name) for name in PARTNERS]
+    _, partners, links = found(trial, OURS, own, DIGITS, FAST)
+    for name, data, partner in zip(PARTNERS, own, partners):
+        partner.process.kill()  # it has made the keys, but would refuse an open run
+        access = ["--command-config", f"{name}/relay.properties", "--key-file", f"{name}/partner.pem"]
+        trial.start(OURS, "agent", "--id", f"{name}-agent", "--data", data, "--http-port", 0, *access)
+    settings = f"--no-privacy --agents 3 --model lenet5 --pruning prunefl --rounds {ROUNDS} --seed {trial.seed} --set cost={cost}"
+    run = trial.start(OURS, "run", "start", "--watch", *settings.split())
+    for number in range(0, ROUNDS, 5):
+        run.wait_for(rf"^round {number}\b")
+        for link in links:
+            link.bytes_per_second = (SLOW if FALL <= number < RECOVERY else FAST) / 8
+    trial.start(OURS, "audit", "verify").finish()
+    masks = [record["value"] for record in printed_json(trial, "tail", "masks")]
+    accuracies = {int(match[1]): float(match[2]) for _, match in run.printed(r"^round (\d+).*?accuracy (\d\.\d+)")}
+    closed = [it["timestamp"] / 1e3 for it in printed_json(trial, "tail", "rounds") if "closedAt" in json.dumps(it)]
+    rounds = []
+    for number, (start, end) in enumerate(itertools.pairwise(closed)):
+        mask = [it for it in masks if it["effectiveRound"] <= number][-1]
+        speed = mask["cost"] and mask["cost"]["profile"]["bytesPerSecond"] * 8 / 1e3
+        rounds.append({"seconds": end - start, "density": mask["density"], "kbit/s": speed, "accuracy": accuracies.get(number)})
+    return rounds
+
+
+def cached(results, cost, seed):
+    file = results / f"{cost}-{seed}.json"
+    if not file.exists():
+        with Trial(None, seed, ROUNDS) as trial:
+            file.write_text(json.dumps(train(trial, cost)))
+    return json.loads(file.read_text())
+
+
+def print_medians(cost, runs):
+    """One line for the rounds under each mask, including the upload for the next decision."""
+    for first in range(1, ROUNDS, EVERY):
+        parts = [run[first : first + EVERY] for run in runs]
+        seconds = statistics.median(statistics.mean(it["seconds"] for it in part) for part in parts)
+        density, accuracy = (statistics.median(part[-1][key] for part in parts) for key in ("density", "accuracy"))
+        print(f"{cost}, from round {first}: {seconds:.2f} s per round, density {density:.3f}, accuracy {accuracy:.4f}")
+
+
+def plot(runs, file):
+    plt.rcParams["svg.fonttype"] = "none"
+    figure, axes = plt.subplots(3, sharex=True, figsize=(7, 5), layout="constrained")
+    titles = {"kbit/s": "kbit/s behind\nthe mask", "density": "density", "seconds": "seconds\nper round"}
+    for axis, (key, title) in zip(axes, titles.items()):
+        axis.axvspan(FALL, RECOVERY, color="0.92", label="links at 64 kbit/s")
+        for cost, run in runs.items():
+            axis.plot([it[key] for it in run], drawstyle="steps-post", label=f"cost={cost}")
+        axis.set_ylabel(title)
+    axes[0].set_yscale("log")
+    axes[1].set_ylim(bottom=0)
+    axes[2].set_xlabel("round")
+    figure.legend(*axes[1].get_legend_handles_labels(), loc="outside upper center", ncols=3, frameon=False)
+    figure.savefig(file, metadata={"Date": None})
+
+
+def main(results, *seeds):
+    results = pathlib.Path(results)
+    results.mkdir(exist_ok=True)
+    runs = {cost: [cached(results, cost, seed) for seed in seeds or (0, 1, 2)] for cost in COSTS}
+    for cost in COSTS:
+        print_medians(cost, runs[cost])
+    plot({cost: runs[cost][0] for cost in COSTS}, results / "changing-link.svg")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:]) if len(sys.argv) > 1 else sys.exit(__doc__)
