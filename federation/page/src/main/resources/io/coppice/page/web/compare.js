@@ -17,6 +17,7 @@ export function compareView(live) {
       <h1>${count(runs.length, 'run')}, side by side</h1>
       <section>
         <header><h2>Test score and density</h2>${axisChoice(axis)}</header>
+        <p>${runs.map(({ id, colour }) => html`<i class="key" .style=${`background: var(${colour})`}></i>&nbsp;${id}&emsp; `)}</p>
         <div class="pair">
           ${curve(runs, axis, sentenceCase(scoreName(runs)), 'score')}
           ${curve(runs, axis, 'Density', 'density')}
@@ -51,7 +52,7 @@ function curve(runs, axis, name, key) {
     const rounds = closed(run);
     const xs = positions(rounds, axis);
     const points = rounds.flatMap((round, i) => (round[key] == null ? [] : [[xs[i], round[key]]]));
-    return { name: id, colour, points };
+    return { name: id, colour, points, hasLegend: true };
   });
   return html`
     <figure>

@@ -87,7 +87,7 @@ export class Curves extends HTMLElement {
     const { series, cursor, marks = [], format, label, zoom } = this.shown;
     const style = getComputedStyle(this);
     const colour = (name) => style.getPropertyValue(name).trim();
-    const room = series.length > 1 ? Math.min(180, 0.3 * this.clientWidth) : 84; // for labels
+    const room = series.length > 1 && !series[0].hasLegend ? Math.min(180, 0.3 * this.clientWidth) : 84; // for labels
     const text = { color: colour('--soft'), fontFamily: style.fontFamily, fontSize: 12 };
     this.chart.setOption(
       {
@@ -132,7 +132,7 @@ export class Curves extends HTMLElement {
           silent: true,
           lineStyle: { color: colour(one.colour), width: 2, type: s < 4 ? 'solid' : 'dashed' },
           endLabel: {
-            show: true,
+            show: !one.hasLegend,
             formatter: ({ value }) => (series.length > 1 ? one.name : format(value[1])),
             color: colour(one.colour),
             fontFamily: style.fontFamily,
