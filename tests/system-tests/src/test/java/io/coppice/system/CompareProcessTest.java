@@ -85,7 +85,7 @@ class CompareProcessTest {
       assertThat(cold.run().firstRound()).isZero();
       assertThat(cold.round(0).orElseThrow().bytesDown())
           .as("nobody downloads initial weights")
-          .isLessThan(cold.run().layout().size());
+          .isLessThan((long) Float.BYTES * cold.run().layout().size());
     }
     everyRunHolds(out, 3);
   }

@@ -163,6 +163,7 @@ class HostileRecordsTest {
             .setLocalRound(1)
             .setTrainAccuracy(0.5)
             .setDecisions(1)
+            .setEstimatedSeconds(1)
             .setDensity(1)
             .build());
     List<Contributor> contributors = List.of(new Contributor("a", 100L, ByteBuffer.allocate(32)));
