@@ -35,7 +35,8 @@ TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 KINDS = ("offsets", "index", "write", "connect")
 END = 2**63 - 1  # the time whose offset is the end of a partition
 RUN = "attacked-4"  # its first shard is in partition 0, which the attacks read
-NETWORK = HOME / "core/learning/src/test/resources/onnx/cnn_batchnorm_folded.onnx"  # imported, so the log has its weights
+# It is imported, so the log has its weights.
+NETWORK = HOME / "core/learning/src/test/resources/onnx/cnn_batchnorm_folded.onnx"
 
 
 def sized(length_format, data):
