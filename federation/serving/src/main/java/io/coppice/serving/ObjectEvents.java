@@ -97,8 +97,12 @@ final class ObjectEvents {
             .with("box", List.of(box.left(), box.top(), box.right(), box.bottom())));
   }
 
+  static String caption(TrackedObject object) {
+    return (object.track() + " " + name(object.prediction(), " ")).strip();
+  }
+
   /** Class and probability, as far as there are any, each followed by the separator. */
-  static String name(Prediction prediction, String separator) {
+  private static String name(Prediction prediction, String separator) {
     Double probability = probability(prediction);
     return (prediction.label() == null ? "" : PlainText.line(prediction.label()) + separator)
         + (probability == null ? "" : Figures.decimals(probability, 2) + separator);

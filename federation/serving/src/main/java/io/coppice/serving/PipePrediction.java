@@ -1,6 +1,5 @@
 package io.coppice.serving;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.table.prediction.Row;
@@ -67,14 +66,12 @@ public final class PipePrediction {
     for (byte[] line; (good > 0 || bad < MAX_BROKEN) && (line = nextLine()) != null; ) {
       try {
         Optional<Map<String, Object>> record = records.parse(line);
-        Optional<Map<String, Object>> fields =
-            record.map(parsed -> predictor.reader.unwrap(parsed, Map::of));
-        Optional<Row> row = fields.map(predictor.reader::read);
-        good += row.filter(read -> read.absent().size() <= read.cells().size()).isPresent() ? 1 : 0;
-        bad +=
-            row.filter(read -> !read.absent().isEmpty() || !fields.equals(record)).isPresent()
-                ? 1
-                : 0;
+        if (record.isPresent()) {
+          Map<String, Object> fields = predictor.reader.unwrap(record.get(), Map::of);
+          Row row = predictor.reader.read(fields);
+          good += row.absent().size() <= row.cells().size() ? 1 : 0;
+          bad += !row.absent().isEmpty() || !fields.equals(record.get()) ? 1 : 0;
+        }
       } catch (DataFormatException e) {
         bad++;
       }
@@ -139,11 +136,10 @@ public final class PipePrediction {
           .write(row)
           .ifPresent(
               lost ->
-                  predictor.tellOnce(
-                      Diagnostic.warning(
-                          "field-not-copied",
-                          "The field %s is not copied, because the first record lacks it. --json copies all fields.",
-                          lost)));
+                  predictor.warnOnce(
+                      "field-not-copied",
+                      "The field %s is not copied, because the first record lacks it. --json copies all fields.",
+                      lost));
     }
     rows.clear();
   }

@@ -6,6 +6,7 @@ import io.coppice.common.TextTable;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Notes;
 import io.coppice.data.image.Box;
 import io.coppice.data.image.Images;
 import io.coppice.data.source.Datasets;
@@ -43,7 +44,7 @@ public final class PredictionReport {
   private final Predictions answers;
   private final Optional<NewRows> rows;
   private final boolean hasRegions;
-  private final List<Diagnostic> aboutPictures;
+  private final Notes aboutPictures = new Notes();
   private final BitSet answered = new BitSet();
 
   /**
@@ -67,10 +68,11 @@ public final class PredictionReport {
                   "--region", () -> Images.regions(whole, regions, opened.namesObjects()))
               : whole;
       predicted = UserError.reading("--data", () -> opened.predictAll(data));
-      aboutPictures =
-          hasRegions
-              ? Regions.notes(regions, opened).stream().map(Diagnostic::info).toList()
-              : aboutWholePictures(opened);
+      if (hasRegions) {
+        Regions.notes(regions, opened).forEach(aboutPictures::add);
+      } else if (data.areResizable() && Images.part(data, 0).isEmpty()) {
+        noteWholePictures(opened);
+      }
     }
     answers = predicted.outputs();
     rows = predicted.rows();
@@ -79,30 +81,20 @@ public final class PredictionReport {
         .forEach(answered::set);
   }
 
-  private List<Diagnostic> aboutWholePictures(Model opened) {
-    if (!data.areResizable() || Images.part(data, 0).isPresent()) {
-      return List.of();
-    }
+  private void noteWholePictures(Model opened) {
     DoubleSummaryStatistics cut =
         Images.proportions(data)
             .map(opened::cutOff)
             .filter(share -> share > Regions.NEGLIGIBLE)
             .summaryStatistics();
-    List<Diagnostic> notes = new ArrayList<>();
-    if (cut.getCount() > 0) {
-      notes.add(
-          Diagnostic.info(
-              Regions.cutOff(Figures.count(cut.getCount(), "image"), cut.getAverage())
-                  + " Name another part with "
-                  + Regions.EXAMPLE
-                  + "."));
-    }
-    if (opened.namesObjects()) {
-      notes.add(
-          Diagnostic.info(
-              "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region."));
-    }
-    return notes;
+    aboutPictures.addIf(
+        cut.getCount() > 0,
+        "%s Name another part with %s.",
+        Regions.cutOff(Figures.count(cut.getCount(), "image"), cut.getAverage()),
+        Regions.EXAMPLE);
+    aboutPictures.addIf(
+        opened.namesObjects(),
+        "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
   }
 
   /** Writes all answers, and returns the first ones as a table for people. */
@@ -147,7 +139,7 @@ public final class PredictionReport {
   }
 
   /** The score leaves these samples out, although each of their answers is wrong. */
-  private Optional<Diagnostic> unknownClasses() {
+  private void noteUnknownClasses(Notes notes) {
     Dataset inputs = answers.inputs();
     List<String> names =
         answered.stream()
@@ -155,14 +147,12 @@ public final class PredictionReport {
             .mapToObj(inputs::className)
             .filter(name -> !name.isEmpty())
             .toList();
-    return names.isEmpty()
-        ? Optional.empty()
-        : Optional.of(
-            Diagnostic.warning(
-                "unknown-classes",
-                "The model never predicts the class of %s: %s. The score leaves them out.",
-                Figures.count(names.size(), "sample"),
-                DataSpec.listed(names.stream().distinct().sorted().toList())));
+    notes.warnIf(
+        !names.isEmpty(),
+        "unknown-classes",
+        "The model never predicts the class of %s: %s. The score leaves them out.",
+        Figures.count(names.size(), "sample"),
+        DataSpec.listed(names.stream().distinct().sorted().toList()));
   }
 
   /**
@@ -174,43 +164,43 @@ public final class PredictionReport {
     List<Diagnostic> notes =
         new ArrayList<>((data.size() < Drift.MIN_SAMPLES ? data : answers.inputs()).notes());
     rows.ifPresent(table -> notes.addAll(table.notes()));
-    notes.addAll(aboutPictures);
+    notes.addAll(aboutPictures.list());
+    notes.addAll(aboutAnswers(tested));
+    return notes;
+  }
+
+  private List<Diagnostic> aboutAnswers(OptionalDouble tested) {
+    Notes notes = new Notes();
     PredictionMetrics metrics = new PredictionMetrics();
     IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(metrics::add);
     data.leftOutRows().stream().forEach(_ -> metrics.add(LEFT_OUT));
-    notes.add(Diagnostic.info(metrics.summary()));
+    notes.add(metrics.summary());
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
       notes.add(
-          Diagnostic.info(
-              "On the %s with a known label: %s.",
-              Figures.count(labelled.length), answers.score(labelled)));
+          "On the %s with a known label: %s.",
+          Figures.count(labelled.length), answers.score(labelled));
     }
-    unknownClasses().ifPresent(notes::add);
+    noteUnknownClasses(notes);
     int[] objects =
         Arrays.stream(labelled).filter(i -> !data.className(i).equals(Images.BACKGROUND)).toArray();
     if (data.areResizable() && objects.length > 0 && objects.length < labelled.length) {
       notes.add(
-          Diagnostic.info(
-              "On the %s that are not background: %s.",
-              Figures.count(objects.length), answers.score(objects)));
+          "On the %s that are not background: %s.",
+          Figures.count(objects.length), answers.score(objects));
     }
-    count(Prediction::isUnknown)
-        .ifPresent(
-            images ->
-                notes.add(
-                    Diagnostic.info(
-                        "Unknown: %s, unlike the training photos.%s",
-                        images,
-                        labelled.length > 0 ? " The accuracy counts their nearest class." : "")));
-    count(Prediction::isDark)
-        .ifPresent(
-            images ->
-                notes.add(
-                    Diagnostic.warning(
-                        "dark",
-                        "Much darker than the training photos: %s. Their answers may be wrong.",
-                        images)));
+    long unknown = count(Prediction::isUnknown);
+    notes.addIf(
+        unknown > 0,
+        "Unknown: %s, unlike the training photos.%s",
+        Figures.count(unknown, "image"),
+        labelled.length > 0 ? " The accuracy counts their nearest class." : "");
+    long dark = count(Prediction::isDark);
+    notes.warnIf(
+        dark > 0,
+        "dark",
+        "Much darker than the training photos: %s. Their answers may be wrong.",
+        Figures.count(dark, "image"));
     if (model.target().isEmpty() && 2 * labelled.length > answered.cardinality()) {
       checkConfidence(labelled, 1 - answers.meanError(labelled), "on these data", notes);
     } else {
@@ -218,26 +208,22 @@ public final class PredictionReport {
           accuracy ->
               checkConfidence(answered.stream().toArray(), accuracy, "on test data", notes));
     }
-    return notes;
+    return notes.list();
   }
 
-  private Optional<String> count(Predicate<Prediction> kind) {
-    long count = answered.stream().mapToObj(predicted::get).filter(kind).count();
-    return count == 0 ? Optional.empty() : Optional.of(Figures.count(count, "image"));
+  private long count(Predicate<Prediction> kind) {
+    return answered.stream().mapToObj(predicted::get).filter(kind).count();
   }
 
-  private void checkConfidence(
-      int[] samples, double accuracy, String where, List<Diagnostic> notes) {
+  private void checkConfidence(int[] samples, double accuracy, String where, Notes notes) {
     double confidence = answers.meanConfidence(samples);
-    if (Math.abs(confidence - accuracy) > Predictions.tolerance(samples.length)) {
-      notes.add(
-          Diagnostic.warning(
-              "miscalibrated",
-              "The predictions have a mean probability of %s, but the accuracy %s is %s. The model is %s, or the data have drifted.",
-              Figures.decimals(confidence, 2),
-              where,
-              Figures.decimals(accuracy, 2),
-              confidence > accuracy ? "overconfident" : "underconfident"));
-    }
+    notes.warnIf(
+        Math.abs(confidence - accuracy) > Predictions.tolerance(samples.length),
+        "miscalibrated",
+        "The predictions have a mean probability of %s, but the accuracy %s is %s. The model is %s, or the data have drifted.",
+        Figures.decimals(confidence, 2),
+        where,
+        Figures.decimals(accuracy, 2),
+        confidence > accuracy ? "overconfident" : "underconfident");
   }
 }

@@ -131,9 +131,9 @@ public final class RecordPredictor {
   }
 
   /** Prints a kind of warning only the first time. */
-  void tellOnce(Diagnostic warning) {
-    if (told.add(warning.code())) {
-      err.println(warning);
+  void warnOnce(String code, String format, Object... values) {
+    if (told.add(code)) {
+      err.println(Diagnostic.warning(code, format, values));
     }
   }
 }

@@ -299,11 +299,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         answered.put(partition, history.answered(target, sourcePrefix(number)));
       }
     } catch (TopicAuthorizationException _) {
-      predictor.tellOnce(
-          Diagnostic.warning(
-              "answers-unreadable",
-              "Without the right to read %s, records are answered twice if the group's offsets are lost.",
-              output.name()));
+      predictor.warnOnce(
+          "answers-unreadable",
+          "Without the right to read %s, records are answered twice if the group's offsets are lost.",
+          output.name());
     }
     return answered;
   }
@@ -401,14 +400,13 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   }
 
   private Answer reject(ConsumerRecord<byte[], byte[]> record, String reason) {
-    predictor.tellOnce(
-        Diagnostic.warning(
-            "broken-record",
-            "The record at offset %d of %s-%d gets no prediction: %s. Further such records are only marked.",
-            record.offset(),
-            record.topic(),
-            record.partition(),
-            reason));
+    predictor.warnOnce(
+        "broken-record",
+        "The record at offset %d of %s-%d gets no prediction: %s. Further such records are only marked.",
+        record.offset(),
+        record.topic(),
+        record.partition(),
+        reason);
     return Answer.broken(reason);
   }
 
@@ -422,8 +420,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private Reply reply(ConsumerRecord<byte[], byte[]> record, Answer answer) throws IOException {
     Reply reply = reply(record, answer, record.key(), record.headers());
     if (reply.bytes > Math.min(MAX_COPIED_BYTES, maxReplyBytes) && !answer.copied().isEmpty()) {
-      predictor.tellOnce(
-          Diagnostic.warning("large-record", "Large records get answers without their fields."));
+      predictor.warnOnce("large-record", "Large records get answers without their fields.");
       return reply(record, new Answer(Map.of(), answer.prediction(), false));
     }
     if (reply.bytes > maxReplyBytes) {

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.data.Notes;
 import io.coppice.data.table.ChangeLog;
 import io.coppice.data.table.ChangeLog.Change;
 import io.coppice.data.table.prediction.TextRecords;
@@ -315,53 +316,43 @@ final class TopicRows {
   }
 
   List<Diagnostic> warnings() {
-    List<Diagnostic> warnings = new ArrayList<>();
+    Notes warnings = new Notes();
     long broken = withoutKey + entries().filter(Entry::isBroken).count();
-    if (broken > 0) {
-      warnings.add(
-          Diagnostic.warning(
-              "broken-record",
-              "Rows whose record is broken are left out: %,d. %s.",
-              broken,
-              firstFault.orElseThrow()));
-    }
-    if (!droppedColumns().isEmpty()) {
-      warnings.add(
-          Diagnostic.warning(
-              "dropped-columns",
-              "The newest record of %s lacks these columns, so they are left out: %s.",
-              topic,
-              String.join(", ", droppedColumns())));
-    }
-    if (!markers.isEmpty()) {
-      warnings.add(
-          Diagnostic.warning(
-              "deleted-rows",
-              "Rows that %s marks as deleted are left out. If they are not erased, rename that field.",
-              String.join(" or ", markers)));
-    }
-    if (hasUpdates && mode == Rows.all) {
-      warnings.add(
-          Diagnostic.warning(
-              "outdated-rows",
-              "%s has updates, so --rows all also keeps outdated rows. Use --rows latest.",
-              topic));
-    }
-    return warnings;
+    warnings.warnIf(
+        broken > 0,
+        "broken-record",
+        "Rows whose record is broken are left out: %,d. %s.",
+        broken,
+        firstFault.orElse(""));
+    warnings.warnIf(
+        !droppedColumns().isEmpty(),
+        "dropped-columns",
+        "The newest record of %s lacks these columns, so they are left out: %s.",
+        topic,
+        String.join(", ", droppedColumns()));
+    warnings.warnIf(
+        !markers.isEmpty(),
+        "deleted-rows",
+        "Rows that %s marks as deleted are left out. If they are not erased, rename that field.",
+        String.join(" or ", markers));
+    warnings.warnIf(
+        hasUpdates && mode == Rows.all,
+        "outdated-rows",
+        "%s has updates, so --rows all also keeps outdated rows. Use --rows latest.",
+        topic);
+    return warnings.list();
   }
 
   /** Whether the records so far may have erased a row of an earlier snapshot. */
   boolean mayHaveErased(Map<String, Object> row) {
-    List<Entry> found = new ArrayList<>();
+    boolean isDeleted = false;
     for (Set<String> titles :
         row.containsKey(ChangeLog.KEY) ? Set.of(Set.of(ChangeLog.KEY)) : keyTitles) {
       Map<String, Object> key = new HashMap<>();
       titles.forEach(title -> key.put(title, row.getOrDefault(besideValue(title), row.get(title))));
-      Optional.of(texts(key))
-          .filter(cells -> !cells.isEmpty())
-          .map(byKey::get)
-          .ifPresent(found::add);
+      Map<String, String> cells = texts(key);
+      isDeleted |= !cells.isEmpty() && byKey.containsKey(cells) && byKey.get(cells).deletes;
     }
-    return isTruncated || refusal.isPresent() || found.stream().anyMatch(Entry::deletes);
+    return isTruncated || refusal.isPresent() || isDeleted;
   }
 }

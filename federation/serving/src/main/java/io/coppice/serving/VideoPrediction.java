@@ -92,6 +92,7 @@ public final class VideoPrediction implements AutoCloseable {
   /** What the last frames took. The first ones wait for the compiler. */
   private final double[] nanos = new double[100];
 
+  private PredictionWriter answers;
   private PredictionWriter events;
   private long frames;
   private long taken;
@@ -177,12 +178,12 @@ public final class VideoPrediction implements AutoCloseable {
   public void run(
       Writer rows, boolean isJson, Writer topic, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
-    PredictionWriter writer = writer(rows, isJson);
+    answers = writer(rows, isJson);
     events = new PredictionWriter(topic, true, List.of());
     long start = System.nanoTime();
     do {
       long before = frames;
-      Optional<String> problem = watch(writer, rows, silence, isStopped);
+      Optional<String> problem = watch(rows, silence, isStopped);
       if (objects.isPresent()) {
         objects.get().end(this::show);
       }
@@ -214,8 +215,7 @@ public final class VideoPrediction implements AutoCloseable {
   }
 
   /** Opens the source once, and returns what went wrong. */
-  private Optional<String> watch(
-      PredictionWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
+  private Optional<String> watch(Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     String scaling =
         trained().isPresent() && options.needsOnlyInput()
@@ -234,7 +234,7 @@ public final class VideoPrediction implements AutoCloseable {
           }
           boolean isReplayed = source.isPlaylist() && !recent.add(frame) && frames == before;
           if (!isReplayed && advance(clock, next.get().millis(), heard)) {
-            answer(frame, writer);
+            answer(frame);
             rows.flush();
           }
           heard = System.nanoTime();
@@ -293,7 +293,7 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void answer(Frame frame, PredictionWriter writer) throws IOException {
+  private void answer(Frame frame) throws IOException {
     long start = System.nanoTime();
     if (picture.isEmpty()) {
       picture = Optional.of(frame.box());
@@ -309,7 +309,7 @@ public final class VideoPrediction implements AutoCloseable {
     List<Runnable> drawings = new ArrayList<>();
     for (String name : regions.keySet()) {
       Box box = options.regions().getOrDefault(name, frame.box());
-      answerRegion(name, frame, box, writer);
+      answerRegion(name, frame, box);
       drawings.add(() -> Painter.draw(frame, box, regions.get(name).caption(), 0));
     }
     for (TrackedObject object :
@@ -318,21 +318,10 @@ public final class VideoPrediction implements AutoCloseable {
             : objects.get().next(frame, lastMillis, this::show)) {
       Prediction vote = object.prediction();
       note(vote);
-      writer.write(
-          row(
-              object.track(),
-              null,
-              object.box(),
-              vote.label(),
-              ObjectEvents.probability(vote),
-              vote));
-      drawings.add(
-          () ->
-              Painter.draw(
-                  frame,
-                  object.box(),
-                  (object.track() + " " + ObjectEvents.name(vote, " ")).strip(),
-                  object.track()));
+      Box box = object.box();
+      answers.write(
+          row(object.track(), null, box, vote.label(), ObjectEvents.probability(vote), vote));
+      drawings.add(() -> Painter.draw(frame, box, ObjectEvents.caption(object), object.track()));
     }
     nanos[(int) (taken++ % nanos.length)] = (double) (System.nanoTime() - start);
     if (annotated.isPresent()) {
@@ -351,8 +340,7 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void answerRegion(String name, Frame frame, Box box, PredictionWriter writer)
-      throws IOException {
+  private void answerRegion(String name, Frame frame, Box box) throws IOException {
     Model own = model().orElseThrow();
     Prediction prediction =
         name.equals(WHOLE)
@@ -362,9 +350,9 @@ public final class VideoPrediction implements AutoCloseable {
     RegionAnswer answer = regions.get(name);
     Object smoothed = answer.add(lastMillis, prediction, this::show);
     if (objects.isPresent()) {
-      writer.write(row(null, name, box, smoothed, answer.probability(), prediction));
+      answers.write(row(null, name, box, smoothed, answer.probability(), prediction));
     } else {
-      writer.write(name.equals(WHOLE) ? cells(smoothed) : cells(name, smoothed), prediction);
+      answers.write(name.equals(WHOLE) ? cells(smoothed) : cells(name, smoothed), prediction);
     }
   }
 
@@ -451,10 +439,8 @@ public final class VideoPrediction implements AutoCloseable {
     if (share > Regions.NEGLIGIBLE) {
       tell(
           Diagnostic.info(
-              Regions.cutOff("each frame", share)
-                  + " Name another part with "
-                  + Regions.EXAMPLE
-                  + ", or find what moves with --objects."));
+              "%s Name another part with %s, or find what moves with --objects.",
+              Regions.cutOff("each frame", share), Regions.EXAMPLE));
     }
   }
 
