@@ -2,13 +2,13 @@ package io.coppice.data.array;
 
 import static io.coppice.common.Preconditions.format;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSource;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Labels;
 import io.coppice.data.Notation;
+import io.coppice.data.Notes;
 import io.coppice.data.Samples;
 import io.coppice.data.image.Images;
 import java.nio.file.Path;
@@ -64,14 +64,11 @@ public final class NumpyReader {
     List<String> others = new ArrayList<>(arrays.names());
     others.removeAll(named(arrays, train, kinds));
     others.removeAll(named(arrays, TEST, kinds));
-    List<Diagnostic> notes =
-        others.isEmpty()
-            ? List.of()
-            : List.of(
-                Diagnostic.warning(
-                    "skipped-arrays", "Skipped these arrays: " + DataSpec.listed(others) + "."));
+    Notes notes = new Notes();
+    notes.warnIf(
+        !others.isEmpty(), "skipped-arrays", "Skipped these arrays: %s.", DataSpec.listed(others));
     return new DataSource(
-        () -> read(arrays, train).noting(notes),
+        () -> read(arrays, train).noting(notes.list()),
         named(arrays, TEST, kinds).isEmpty()
             ? Optional.empty()
             : Optional.of(() -> read(arrays, TEST)));

@@ -68,6 +68,10 @@ public final class Images implements Samples {
    */
   public record Sample(ImageFile file, String className, String place, int row) {
 
+    public Sample inRow(int other) {
+      return new Sample(file, className, place, other);
+    }
+
     /** A hash of the photo or track that it was cut from; empty for other images. */
     OptionalLong origin() {
       if (file.part().isPresent()) {
@@ -111,7 +115,7 @@ public final class Images implements Samples {
     }
   }
 
-  /** The bytes of all images, as in an {@link Image}. */
+  /** The bytes of all images, as {@link Image#pixels} and {@link Image#lowBytes}. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Pixels(byte[] high, byte[] low) {}
 
@@ -119,10 +123,7 @@ public final class Images implements Samples {
   private final List<Sample> samples;
 
   private final Format format;
-  private final byte[] bytes;
-
-  /** As {@link Image#lowBytes}. */
-  private final byte[] lowBytes;
+  private final Pixels pixels;
 
   private final Samples values;
 
@@ -139,9 +140,8 @@ public final class Images implements Samples {
       List<Sample> samples, Format format, Pixels pixels, String advice, Images original) {
     this.samples = samples;
     this.format = format;
-    this.bytes = pixels.high();
-    this.lowBytes = pixels.low();
-    this.values = new Samples.OfBytes(bytes, format.size());
+    this.pixels = pixels;
+    this.values = new Samples.OfBytes(pixels.high, format.size());
     this.advice = advice;
     this.original = original == null ? this : original;
   }
@@ -171,8 +171,10 @@ public final class Images implements Samples {
     checkSize(samples.size(), 3 * size.height() * size.width());
     List<Result> results = samples.parallelStream().map(sample -> Result.of(sample, size)).toList();
     List<Result> good = results.stream().filter(result -> result.image.isPresent()).toList();
-    List<Diagnostic> notes =
-        good.size() < results.size() ? List.of(leftOut(results, good)) : List.of();
+    Notes notes = new Notes();
+    if (good.size() < results.size()) {
+      notes.add(leftOut(results, good));
+    }
     Labels.Builder labels = new Labels.Builder();
     good.forEach(result -> labels.add(result.sample.className, () -> result.sample.place));
     int channels =
@@ -180,6 +182,11 @@ public final class Images implements Samples {
     Format format = new Format(channels, size.height(), size.width(), ImageFit.CROP);
     boolean isDeep = good.stream().anyMatch(result -> result.image.get().isDeep());
     Pixels pixels = pixels(good.size(), format, isDeep, i -> good.get(i).image.get());
+    notes.warnIf(
+        isDeep && usesOnly12Bits(pixels.high()),
+        "low-bit-depth",
+        "The images use only the lowest 12 of their 16 bits, so a pretrained network"
+            + " sees them almost black. Multiply their values by 16.");
     String advice = sizes.stream().allMatch(size::equals) ? "" : resized(size);
     List<Sample> kept = good.stream().map(Result::sample).toList();
     long[] hashes = good.stream().mapToLong(Result::hash).toArray();
@@ -190,8 +197,7 @@ public final class Images implements Samples {
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
     return new Dataset(shape, new Images(kept, format, pixels, advice, null), found, people)
-        .noting(notes)
-        .noting(isDeep ? aboutRange(pixels.high()) : List.of());
+        .noting(notes.list());
   }
 
   /** Decodes images that name no people. Leaves out broken ones. */
@@ -240,14 +246,8 @@ public final class Images implements Samples {
   }
 
   /** Many scanners write 12 bits into files with 16. */
-  private static List<Diagnostic> aboutRange(byte[] high) {
-    return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16)
-        ? List.of(
-            Diagnostic.warning(
-                "low-bit-depth",
-                "The images use only the lowest 12 of their 16 bits, so a pretrained network"
-                    + " sees them almost black. Multiply their values by 16."))
-        : List.of();
+  private static boolean usesOnly12Bits(byte[] high) {
+    return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16);
   }
 
   private static void checkSize(double images, int size) {
@@ -266,12 +266,8 @@ public final class Images implements Samples {
               Image image = images.apply(i).in(format.channels);
               System.arraycopy(image.pixels(), 0, all.high(), i * size, size);
               if (isDeep) { // the same byte twice is the same brightness in 16 bits
-                System.arraycopy(
-                    image.isDeep() ? image.lowBytes() : image.pixels(),
-                    0,
-                    all.low(),
-                    i * size,
-                    size);
+                byte[] low = image.isDeep() ? image.lowBytes() : image.pixels();
+                System.arraycopy(low, 0, all.low(), i * size, size);
               }
             });
     return all;
@@ -378,15 +374,15 @@ public final class Images implements Samples {
 
   private synchronized Images in(Format wanted) {
     if (wanted.equals(format)) { // without the advice, because the run has chosen the size
-      return new Images(samples, format, new Pixels(bytes, lowBytes), "", this);
+      return new Images(samples, format, pixels, "", this);
     }
     if (!wanted.equals(latest.format)) {
-      int count = bytes.length / format.size();
+      int count = pixels.high.length / format.size();
       Pixels fitted =
           pixels(
               count,
               wanted,
-              lowBytes.length > 0,
+              pixels.low.length > 0,
               i -> decode(i, wanted).fitted(wanted.fit, wanted.height, wanted.width));
       latest = new Images(samples, wanted, fitted, "", this);
     }
@@ -400,8 +396,8 @@ public final class Images implements Samples {
         format.channels,
         format.height,
         format.width,
-        Arrays.copyOfRange(bytes, from, to),
-        lowBytes.length == 0 ? lowBytes : Arrays.copyOfRange(lowBytes, from, to));
+        Arrays.copyOfRange(pixels.high, from, to),
+        pixels.low.length == 0 ? pixels.low : Arrays.copyOfRange(pixels.low, from, to));
   }
 
   private Image decode(int sample, Format wanted) {
@@ -424,7 +420,7 @@ public final class Images implements Samples {
 
   @Override
   public void copy(int sample, float[] target, int offset) {
-    if (lowBytes.length == 0) {
+    if (pixels.low.length == 0) {
       values.copy(sample, target, offset);
     } else {
       stored(sample).copy(target, offset);

@@ -45,12 +45,7 @@ final class BoxCrops {
   List<Images.Sample> samples() {
     List<Images.Sample> all =
         samples.size() > boxes ? samples : Stream.concat(samples.stream(), spare.stream()).toList();
-    return IntStream.range(0, all.size())
-        .mapToObj(
-            row ->
-                new Images.Sample(
-                    all.get(row).file(), all.get(row).className(), all.get(row).place(), row))
-        .toList();
+    return IntStream.range(0, all.size()).mapToObj(row -> all.get(row).inRow(row)).toList();
   }
 
   /** The samples that are no background. */

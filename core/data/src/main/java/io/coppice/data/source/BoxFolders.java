@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -163,16 +164,14 @@ final class BoxFolders {
 
   private List<Sheet> yolo(List<Path> files) {
     Map<Path, Map<String, Map<String, String>>> settings = new LinkedHashMap<>();
+    Predicate<Path> hasPhoto = file -> photos.containsKey(ends(name(file)).getLast());
     List<Path> texts =
         files.stream()
             .filter(file -> file.toString().endsWith(".txt"))
             .filter(file -> !file.getFileName().toString().matches(CLASS_LISTS))
-            .filter(
-                file -> photos.containsKey(ends(name(file)).getLast()) || BoxFormats.isYolo(file))
+            .filter(hasPhoto.or(BoxFormats::isYolo))
             .toList();
-    if (texts.stream()
-        .noneMatch(
-            file -> photos.containsKey(ends(name(file)).getLast()) && BoxFormats.isYolo(file))) {
+    if (texts.stream().noneMatch(hasPhoto.and(BoxFormats::isYolo))) {
       return List.of();
     }
     files.stream()
@@ -339,15 +338,13 @@ final class BoxFolders {
             .orElse(parts.keySet().iterator().next());
     List<Path> train = parts.remove(trained);
     Optional<List<Path>> test = tested.map(parts::remove);
-    parts.values().stream()
-        .flatMap(List::stream)
-        .forEach(
-            photo ->
-                tally.add(
-                    "photos-outside-split",
-                    "Skipped %s outside the training and test data",
-                    "photo",
-                    name(photo)));
+    for (Path photo : parts.values().stream().flatMap(List::stream).toList()) {
+      tally.add(
+          "photos-outside-split",
+          "Skipped %s outside the training and test data",
+          "photo",
+          name(photo));
+    }
     return new DataSource(
         () -> crops(train, true).noting(tally.notes()),
         test.map(photos -> () -> crops(photos, false)));

@@ -51,27 +51,28 @@ public final class Datasets {
 
     /** What a person should know about both parts. */
     public List<Diagnostic> notes() {
+      Notes own = new Notes();
+      noteUntested(own);
+      noteInterleaved(own);
       return Notes.ordered(
-          Stream.of(train.notes(), test.notes(), train.notesOnDividing(test), untested(), early())
+          Stream.of(train.notes(), test.notes(), train.notesOnDividing(test), own.list())
               .flatMap(List::stream));
     }
 
     /** The owner's own test rows may lie between the training rows of a log. */
-    private List<Diagnostic> early() {
+    private void noteInterleaved(Notes notes) {
       if (isHeldOut) {
-        return List.of();
+        return;
       }
       DoubleSummaryStatistics trained = times(train).summaryStatistics();
       long count =
           times(test).filter(time -> time > trained.getMin() && time < trained.getMax()).count();
-      return count > 0 && train.grouping().areNeighboursAlike()
-          ? List.of(
-              Diagnostic.warning(
-                  "test-rows-interleaved",
-                  "%,d of %,d test rows lie between training rows in time, so scores may be too good.",
-                  count,
-                  test.size()))
-          : List.of();
+      notes.warnIf(
+          count > 0 && train.grouping().areNeighboursAlike(),
+          "test-rows-interleaved",
+          "%,d of %,d test rows lie between training rows in time, so scores may be too good.",
+          count,
+          test.size());
     }
 
     private static DoubleStream times(Dataset data) {
@@ -80,17 +81,14 @@ public final class Datasets {
               timeline -> Arrays.stream(data.positions()).mapToDouble(timeline.times()));
     }
 
-    private List<Diagnostic> untested() {
+    private void noteUntested(Notes notes) {
       Set<String> classes = new TreeSet<>(train.classNames());
       classes.removeAll(test.classNames());
-      return classes.isEmpty() || train.target().isPresent()
-          ? List.of()
-          : List.of(
-              Diagnostic.warning(
-                  "untested-classes",
-                  "The test data have no samples of these classes: "
-                      + DataSpec.listed(List.copyOf(classes))
-                      + "."));
+      notes.warnIf(
+          !classes.isEmpty() && train.target().isEmpty(),
+          "untested-classes",
+          "The test data have no samples of these classes: %s.",
+          DataSpec.listed(List.copyOf(classes)));
     }
   }
 
@@ -172,27 +170,26 @@ public final class Datasets {
    * @throws DataFormatException as {@link #open} does
    */
   public static Dataset openToPredict(Path path, int window, Optional<Path> trainedOn) {
-    return reading(
-        path,
-        () -> {
-          ImageFile image = ImageFile.at(path, String.valueOf(path.getFileName()));
-          if (Files.isRegularFile(path) && !Formats.isTable(path) && image.isImage()) {
-            return Images.read(List.of(new Images.Sample(image, "", "", 0)));
-          }
-          Optional<Dataset> images =
-              window == 0 && Files.isDirectory(path)
-                  ? Optional.of(ImageFolders.in(path))
-                      .filter(folders -> BoxFolders.in(path, folders).isEmpty())
-                      .flatMap(ImageFolders::toPredict)
-                  : Optional.empty();
-          if (images.isPresent()) {
-            return images.get();
-          }
-          DataSource source =
-              Formats.at(
-                  path, folder -> TableOptions.toPredict(folder, Math.max(1, window), trainedOn));
-          return source.test().orElse(source.train()).get();
-        });
+    return reading(path, () -> toPredict(path, window, trainedOn));
+  }
+
+  private static Dataset toPredict(Path path, int window, Optional<Path> trainedOn) {
+    ImageFile image = ImageFile.at(path, String.valueOf(path.getFileName()));
+    if (Files.isRegularFile(path) && !Formats.isTable(path) && image.isImage()) {
+      return Images.read(List.of(new Images.Sample(image, "", "", 0)));
+    }
+    Optional<Dataset> images =
+        window == 0 && Files.isDirectory(path)
+            ? Optional.of(new ImageFolders(path))
+                .filter(folders -> BoxFolders.in(path, folders).isEmpty())
+                .flatMap(ImageFolders::toPredict)
+            : Optional.empty();
+    if (images.isPresent()) {
+      return images.get();
+    }
+    DataSource source =
+        Formats.at(path, folder -> TableOptions.toPredict(folder, Math.max(1, window), trainedOn));
+    return source.test().orElse(source.train()).get();
   }
 
   /**

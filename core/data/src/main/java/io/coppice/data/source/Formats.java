@@ -1,11 +1,11 @@
 package io.coppice.data.source;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
 import io.coppice.data.DataSource;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Notes;
 import io.coppice.data.array.NumpyArrays;
 import io.coppice.data.array.NumpyReader;
 import io.coppice.data.image.PublishedData;
@@ -81,7 +81,7 @@ final class Formats {
   }
 
   private static DataSource ofDirectory(Path directory, Function<Path, TableOptions> optionsIn) {
-    ImageFolders images = ImageFolders.in(directory);
+    ImageFolders images = new ImageFolders(directory);
     Optional<BoxFolders> boxes = BoxFolders.in(directory, images);
     if (boxes.isPresent() || images.haveClasses()) {
       for (Path file : ending(DataFiles.children(directory), TABLES)) {
@@ -204,19 +204,19 @@ final class Formats {
     }
     List<Path> others =
         entries.stream().filter(entry -> !train.contains(entry) && !test.contains(entry)).toList();
-    List<Diagnostic> notes =
-        others.isEmpty()
-            ? List.of()
-            : List.of(
-                Diagnostic.warning(
-                    "neither-train-nor-test",
-                    "Skipped " + names(others) + ", which is named neither train nor test."));
+    Notes notes = new Notes();
+    notes.warnIf(
+        !others.isEmpty(),
+        "neither-train-nor-test",
+        "Skipped %s, which is named neither train nor test.",
+        names(others));
     if (!train.isEmpty() && !test.isEmpty()) {
       found.add(
           new DataSource(
-              () -> reader.apply(train).noting(notes), Optional.of(() -> reader.apply(test))));
+              () -> reader.apply(train).noting(notes.list()),
+              Optional.of(() -> reader.apply(test))));
     } else if (!entries.isEmpty()) {
-      found.add(whole(() -> reader.apply(train.isEmpty() ? test : train).noting(notes)));
+      found.add(whole(() -> reader.apply(train.isEmpty() ? test : train).noting(notes.list())));
     }
   }
 

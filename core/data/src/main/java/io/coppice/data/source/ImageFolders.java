@@ -191,7 +191,7 @@ final class ImageFolders {
 
   private final List<Path> otherFiles = new ArrayList<>();
 
-  private ImageFolders(Path directory) {
+  ImageFolders(Path directory) {
     this.root = Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory))), otherFiles);
     this.inmost = root.inmost();
     this.parts =
@@ -199,10 +199,6 @@ final class ImageFolders {
             .filter(Folder::isPart)
             .filter(folder -> !folder.inmost().classes().isEmpty())
             .toList();
-  }
-
-  static ImageFolders in(Path directory) {
-    return new ImageFolders(directory);
   }
 
   List<Path> images() {

@@ -4,6 +4,7 @@ import static io.coppice.common.Figures.count;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.data.Notes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,16 +27,15 @@ final class Tally {
   }
 
   List<Diagnostic> notes() {
-    List<Diagnostic> notes = new ArrayList<>();
+    Notes notes = new Notes();
     places.forEach(
         (kind, all) ->
-            notes.add(
-                Diagnostic.warning(
-                    kind.code,
-                    "%s (%s%s).",
-                    format(kind.sentence, count(all.size(), kind.noun)),
-                    String.join("; ", all.subList(0, Math.min(NAMED, all.size()))),
-                    all.size() > NAMED ? "; ..." : "")));
-    return notes;
+            notes.warn(
+                kind.code,
+                "%s (%s%s).",
+                format(kind.sentence, count(all.size(), kind.noun)),
+                String.join("; ", all.subList(0, Math.min(NAMED, all.size()))),
+                all.size() > NAMED ? "; ..." : ""));
+    return notes.list();
   }
 }
