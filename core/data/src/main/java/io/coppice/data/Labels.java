@@ -63,16 +63,6 @@ public record Labels(
    */
   record Name(String name, String place) {}
 
-  private Labels(
-      int[] ids,
-      List<Name> classes,
-      float[] wanted,
-      float[] weights,
-      Optional<Target> target,
-      String problem) {
-    this(ids, classes, wanted, weights, target, problem, new BitSet());
-  }
-
   /** Numbers by value, then words by alphabet. */
   public static final Comparator<String> BY_NUMBER_OR_NAME =
       Comparator.comparing((String name) -> !isWhole(name))
@@ -97,19 +87,21 @@ public record Labels(
 
   /** Classes that are numbered in the order of the list. */
   private static Labels inOrder(int[] ids, List<Name> classes) {
-    int count = classes.size();
-    return new Labels(ids, classes, floats(count, c -> c), ones(count), Optional.empty(), "");
+    return unweighted(ids, classes, floats(classes.size(), c -> c), Optional.empty());
   }
 
-  private static float[] ones(int count) {
-    return floats(count, _ -> 1);
+  private static Labels unweighted(
+      int[] ids, List<Name> classes, float[] wanted, Optional<Target> target) {
+    return new Labels(
+        ids, classes, wanted, floats(wanted.length, _ -> 1), target, "", new BitSet());
   }
 
   /** Labels of samples whose classes are unknown until somebody names their column. */
   public static Labels unknown(int samples, String problem) {
     int[] none = new int[samples];
     Arrays.fill(none, NONE);
-    return new Labels(none, List.of(), new float[0], new float[0], Optional.empty(), problem);
+    return new Labels(
+        none, List.of(), new float[0], new float[0], Optional.empty(), problem, new BitSet());
   }
 
   /**
@@ -198,7 +190,7 @@ public record Labels(
     check();
     Vocabulary known = new Vocabulary(names);
     float[] numbers = floats(classes.size(), c -> known.indexOf(classes.get(c).name()));
-    return new Labels(ids, classes, numbers, ones(numbers.length), Optional.empty(), "");
+    return unweighted(ids, classes, numbers, Optional.empty());
   }
 
   /**
@@ -209,7 +201,7 @@ public record Labels(
   Labels weighted(List<Double> byNumber) {
     float[] weighted =
         floats(wanted.length, c -> wanted[c] == NONE ? 0 : byNumber.get((int) wanted[c]));
-    return new Labels(ids, classes, wanted, weighted, target, "");
+    return new Labels(ids, classes, wanted, weighted, target, "", new BitSet());
   }
 
   /**
@@ -227,18 +219,13 @@ public record Labels(
     }
     float[] scaled =
         floats(classes.size(), c -> scale.scaled(Double.parseDouble(classes.get(c).name())));
-    return new Labels(ids, classes, scaled, ones(scaled.length), Optional.of(scale), "");
+    return unweighted(ids, classes, scaled, Optional.of(scale));
   }
 
   /** Returns a copy whose scaled numbers are clamped to the bounds. */
   Labels clamped(Bounds bounds) {
-    return new Labels(
-        ids,
-        classes,
-        floats(wanted.length, c -> bounds.clamp(wanted[c])),
-        weights,
-        target,
-        problem);
+    float[] limited = floats(wanted.length, c -> bounds.clamp(wanted[c]));
+    return new Labels(ids, classes, limited, weights, target, problem, new BitSet());
   }
 
   /** The labels that a run can use. All other samples get none, so no name makes this fail. */

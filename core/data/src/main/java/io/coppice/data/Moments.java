@@ -25,7 +25,7 @@ public final class Moments {
     for (int i = 0; i < data.size(); i++) {
       data.copySample(i, sample, 0);
       for (int v = 0; v < sample.length; v++) {
-        channels.get(v / plane).add(sample[v]);
+        channels.get(v / plane).add(sample[v], 1);
       }
     }
     return new PixelScaling(
@@ -42,7 +42,7 @@ public final class Moments {
 
   public static Moments of(double[] numbers) {
     Moments moments = new Moments();
-    Arrays.stream(numbers).forEach(moments::add);
+    Arrays.stream(numbers).forEach(number -> moments.add(number, 1));
     return moments;
   }
 
@@ -59,10 +59,6 @@ public final class Moments {
         .flatMapToDouble(
             usual -> Arrays.stream(numbers).filter(x -> usual.clamp((float) x) == (float) x))
         .toArray();
-  }
-
-  private void add(double number) {
-    add(number, 1);
   }
 
   /** Welford's method needs one pass, and large means do not swallow the deviation. */

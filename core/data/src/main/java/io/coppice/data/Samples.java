@@ -1,5 +1,6 @@
 package io.coppice.data;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.user.DataFormatException;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -161,13 +162,7 @@ public interface Samples {
   record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> defaultScaling)
       implements Samples {
 
-    private static final float[] FRACTIONS = new float[256];
-
-    static {
-      for (int i = 0; i < FRACTIONS.length; i++) {
-        FRACTIONS[i] = i / 255f;
-      }
-    }
+    private static final float[] FRACTIONS = Numbers.floats(256, i -> i / 255f);
 
     public OfBytes(byte[] bytes, int sampleSize) {
       this(bytes, sampleSize, Optional.empty());

@@ -1,6 +1,6 @@
 package io.coppice.data;
 
-import static io.coppice.common.Preconditions.illegal;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 
@@ -18,12 +18,12 @@ public record Target(double mean, double deviation, String unit) {
    */
   public Target {
     unit = unit == null ? "" : unit;
-    if (!Double.isFinite(mean) || !(deviation > 0 && deviation < Double.POSITIVE_INFINITY)) {
-      throw illegal(
-          "The target has mean %s and deviation %s; they must be finite, and the deviation"
-              + " above 0.",
-          mean, deviation);
-    }
+    checkArgument(
+        Double.isFinite(mean) && deviation > 0 && deviation < Double.POSITIVE_INFINITY,
+        "The target has mean %s and deviation %s; they must be finite, and the deviation"
+            + " above 0.",
+        mean,
+        deviation);
   }
 
   /** A number of which only the range is known. That range is two deviations to each side. */
