@@ -104,15 +104,11 @@ public final class TableHistograms {
     for (Feature column : asked.columns()) {
       if (column instanceof Feature.Number number && number.ramps().isPresent()) {
         List<Double> knots = number.ramps().get().knots();
-        columns.add(
-            new Cells(
-                input,
-                first,
-                new RangeGrid(
-                    knots.getFirst(),
-                    knots.getLast(),
-                    DoubleUnaryOperator.identity(),
-                    clips && !number.range().isEmpty())));
+        boolean isLimit = clips && !number.range().isEmpty();
+        RangeGrid grid =
+            new RangeGrid(
+                knots.getFirst(), knots.getLast(), DoubleUnaryOperator.identity(), isLimit);
+        columns.add(new Cells(input, first, grid));
         first += columns.getLast().length();
         unscaled.add(
             new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING))

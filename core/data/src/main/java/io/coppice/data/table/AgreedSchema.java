@@ -5,6 +5,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.MissingValues;
+import io.coppice.data.Notes;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -113,6 +114,7 @@ public record AgreedSchema(
 
   /** Refuses a bad export. Further rows alone never cause that, however many of them are broken. */
   void check(Table table) {
+    Notes notes = table.notes();
     List<String> broken = table.brokenRows();
     if (isDamaged(table.rows(), broken.size(), rows)) {
       throw misfit(
@@ -121,41 +123,33 @@ public record AgreedSchema(
     for (Column column : table.columns().stream().map(Column::original).toList()) {
       if (column.different() < column.filled()
           && NamedPeople.isLateIdentifier(column, table.options())) {
-        table
-            .notes()
-            .warnItem(
-                "late-identifier",
-                "These columns were nearly empty when you agreed, and seem to identify people: %s. Confirm that with 'together: COLUMN' in data.yaml, or write 'keep: [COLUMN]'.",
-                column.title());
+        notes.warnItem(
+            "late-identifier",
+            "These columns were nearly empty when you agreed, and seem to identify people: %s. Confirm that with 'together: COLUMN' in data.yaml, or write 'keep: [COLUMN]'.",
+            column.title());
       }
       long numbers = column.range().getCount();
-      if (column
-          .agreed()
-          .filter(
-              guess ->
-                  guess.role == ColumnRole.VALUES
-                      && guess.numeric
-                      && isDamaged(
-                          numbers,
-                          column.filled() - numbers - column.count(MissingValues::isNoNumber),
-                          guess.numbers))
-          .isPresent()) {
+      Optional<Guess> numeric =
+          column.agreed().filter(guess -> guess.role == ColumnRole.VALUES && guess.numeric);
+      if (numeric.isPresent()
+          && isDamaged(
+              numbers,
+              column.filled() - numbers - column.count(MissingValues::isNoNumber),
+              numeric.get().numbers)) {
         throw misfit(table.file(), "many cells of " + column.title() + " are no longer numbers");
       }
     }
-    noteLostColumns(table);
-    table
-        .notes()
-        .warnIf(
-            !broken.isEmpty(),
-            "malformed-rows",
-            "Skipped %,d of %,d rows, because they are broken: %s.",
-            broken.size(),
-            table.rows() + broken.size(),
-            DataSpec.listed(broken));
+    noteLostColumns(table, notes);
+    notes.warnIf(
+        !broken.isEmpty(),
+        "malformed-rows",
+        "Skipped %,d of %,d rows, because they are broken: %s.",
+        broken.size(),
+        table.rows() + broken.size(),
+        DataSpec.listed(broken));
   }
 
-  private void noteLostColumns(Table table) {
+  private void noteLostColumns(Table table, Notes notes) {
     Map<String, Integer> filled = new HashMap<>();
     table.allColumns().forEach(column -> filled.put(column.title(), column.original().filled()));
     columns.forEach(
@@ -165,12 +159,10 @@ public record AgreedSchema(
               && filled.getOrDefault(title, 0) < MAX_LOST * table.rows()
               && !table.isHidden(title)
               && !table.mapping().isDeclaredMissing(title)) {
-            table
-                .notes()
-                .warnItem(
-                    "lost-columns",
-                    "These columns had values when you agreed, but are now absent or nearly empty: %s. Check the export.",
-                    title);
+            notes.warnItem(
+                "lost-columns",
+                "These columns had values when you agreed, but are now absent or nearly empty: %s. Check the export.",
+                title);
           }
         });
   }

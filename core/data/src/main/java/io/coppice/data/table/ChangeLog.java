@@ -2,6 +2,7 @@ package io.coppice.data.table;
 
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.MissingValues;
+import io.coppice.data.Notes;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -81,6 +82,7 @@ public final class ChangeLog {
    * @throws DataFormatException if the table has changes
    */
   static void check(Table table) {
+    Notes notes = table.notes();
     boolean hasImages = table.allColumns().stream().map(Column::title).anyMatch(IMAGE);
     for (Column column : table.allColumns()) {
       String title = column.title();
@@ -98,21 +100,17 @@ public final class ChangeLog {
             hasImages ? "" : " If it is a feature, add 'keep: [" + title + "]' to data.yaml.");
       }
       // These may as well be features: a count of deleted lines, or a field of another table.
-      table
-          .notes()
-          .warnIf(
-              (name.equalsIgnoreCase("deleted") || isDeletionMarker(name))
-                  && column.count(ChangeLog::meansDeleted) > 0,
-              "deleted-rows",
-              "Rows that %s marks as deleted are used like all others. If they were erased, call the column is_deleted.",
-              title);
+      notes.warnIf(
+          (name.equalsIgnoreCase("deleted") || isDeletionMarker(name))
+              && column.count(ChangeLog::meansDeleted) > 0,
+          "deleted-rows",
+          "Rows that %s marks as deleted are used like all others. If they were erased, call the column is_deleted.",
+          title);
       if (!table.isHidden(title) && holdsBase64(column)) {
-        table
-            .notes()
-            .warnItem(
-                "base64-decimals",
-                "These columns look like decimals in Base64, which are unreadable without a schema: %s. Set decimal.handling.mode=double in Debezium, and take a fresh snapshot.",
-                title);
+        notes.warnItem(
+            "base64-decimals",
+            "These columns look like decimals in Base64, which are unreadable without a schema: %s. Set decimal.handling.mode=double in Debezium, and take a fresh snapshot.",
+            title);
       }
     }
   }

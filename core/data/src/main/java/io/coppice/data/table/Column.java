@@ -1,5 +1,6 @@
 package io.coppice.data.table;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Feature;
 import io.coppice.data.Labels;
@@ -387,10 +388,7 @@ public final class Column {
             IntStream.range(0, rows.length)
                 .filter(i -> old.get(rows[i]))
                 .collect(BitSet::new, BitSet::set, BitSet::or));
-    float[] before = numbers.clone();
-    for (int i = 0; i < rows.length; i++) {
-      numbers[i] = before[rows[i]];
-    }
+    numbers = Numbers.floats(rows.length, i -> number(rows[i]));
     words = hasWords() ? Arrays.stream(rows).map(this::word).toArray() : words;
   }
 
@@ -440,6 +438,11 @@ public final class Column {
   /** The word of a cell, as an index into {@link #dictionary}. */
   public int word(int row) {
     return words[row];
+  }
+
+  /** Whether the window that ends with this row has different words. */
+  boolean varies(int last, int window) {
+    return IntStream.range(last + 1 - window, last).anyMatch(row -> word(row) != word(last));
   }
 
   /** A cell as text; empty for a missing value. */

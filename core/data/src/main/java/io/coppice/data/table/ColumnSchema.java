@@ -1,6 +1,7 @@
 package io.coppice.data.table;
 
 import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.data.Feature;
 import io.coppice.data.MissingValues;
@@ -44,10 +45,7 @@ public record ColumnSchema(
       return Stream.of(values())
           .filter(kind -> kind.toString().equals(word))
           .findFirst()
-          .orElseThrow(
-              () ->
-                  new IllegalArgumentException(
-                      "its kind must be one of " + Arrays.toString(values()) + "."));
+          .orElseThrow(() -> illegal("its kind must be one of %s.", Arrays.toString(values())));
     }
   }
 

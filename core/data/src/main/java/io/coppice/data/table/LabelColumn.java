@@ -23,6 +23,9 @@ import java.util.stream.Collectors;
  */
 public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) {
 
+  /** For rows that need no label. */
+  public static final LabelColumn NONE = new LabelColumn(Optional.empty(), Optional.empty());
+
   /** Default names, best first. */
   public static final List<String> DEFAULT_NAMES = List.of("label", "labels", "class", "target");
 
@@ -145,15 +148,14 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
             .filter(column -> test.find(column.name()).isEmpty())
             .filter(LabelColumn::mayBeLabel)
             .toList();
-    return missing.size() == 1 && table.options().label().isEmpty()
-        ? Optional.of(
-            new LabelColumn(
-                Optional.of(missing.getFirst()),
-                Optional.of(
-                    Diagnostic.info(
-                        "The label is '%s', because %s lacks it.",
-                        missing.getFirst().name(), test.file().getFileName()))))
-        : Optional.empty();
+    if (missing.size() != 1 || table.options().label().isPresent()) {
+      return Optional.empty();
+    }
+    Column label = missing.getFirst();
+    Diagnostic remark =
+        Diagnostic.info(
+            "The label is '%s', because %s lacks it.", label.name(), test.file().getFileName());
+    return Optional.of(new LabelColumn(Optional.of(label), Optional.of(remark)));
   }
 
   /** Many classes look like the names of things. */
@@ -214,9 +216,13 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
         && (!found.hasWords() || areNumbers.orElseGet(() -> isQuantity(table, found)))) {
       return numbers(table, found, rows);
     }
+    return read(table, found, rows, false);
+  }
+
+  private static Labels read(Table table, Column column, int[] rows, boolean areNumbers) {
     Labels.Builder labels = new Labels.Builder();
     for (int row : rows) {
-      labels.add(name(table, found, row, false), () -> table.place(row));
+      labels.add(name(table, column, row, areNumbers), () -> table.place(row));
     }
     return labels.build();
   }
@@ -289,11 +295,7 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
               table.file(),
               column.name()));
     }
-    Labels.Builder labels = new Labels.Builder();
-    for (int row : rows) {
-      labels.add(name(table, column, row, true), () -> table.place(row));
-    }
-    return labels.build().scaledBy(Moments.target(numbers));
+    return read(table, column, rows, true).scaledBy(Moments.target(numbers));
   }
 
   public static String range(float value, List<Double> limits) {

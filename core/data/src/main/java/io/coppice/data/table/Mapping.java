@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.BiConsumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.yaml.snakeyaml.nodes.MappingNode;
@@ -77,13 +76,13 @@ public final class Mapping {
       switch (key) {
         case "columns" -> found.readPairs(key, value, found.columns);
         case "classes" -> found.readPairs(key, value, found.classes);
-        case "words" ->
-            found.forEach(
-                key,
-                value,
-                (title, pairs) ->
-                    found.readPairs(
-                        key, pairs, byTitle.computeIfAbsent(title, _ -> new LinkedHashMap<>())));
+        case "words" -> {
+          for (NodeTuple column : found.entries(key, value)) {
+            String title = found.text(key, column.getKeyNode());
+            byTitle.putIfAbsent(title, new LinkedHashMap<>());
+            found.readPairs(key, column.getValueNode(), byTitle.get(title));
+          }
+        }
         case "missing" ->
             (value instanceof SequenceNode list ? list.getValue() : List.of(value))
                 .forEach(title -> found.missing.add(found.text(key, title)));
@@ -107,22 +106,19 @@ public final class Mapping {
   }
 
   private void readPairs(String key, Node pairs, Map<String, String> target) {
-    forEach(
-        key,
-        pairs,
-        (local, common) -> {
-          if (target.put(local, text(key, common)) != null) {
-            throw wrong(common, "'%s' maps %s twice; keep one of the two.", key, local);
-          }
-        });
+    for (NodeTuple pair : entries(key, pairs)) {
+      String local = text(key, pair.getKeyNode());
+      if (target.put(local, text(key, pair.getValueNode())) != null) {
+        throw wrong(pair.getValueNode(), "'%s' maps %s twice; keep one of the two.", key, local);
+      }
+    }
   }
 
-  private void forEach(String key, Node pairs, BiConsumer<String, Node> action) {
+  private List<NodeTuple> entries(String key, Node pairs) {
     if (!(pairs instanceof MappingNode map)) {
       throw malformed(key, pairs);
     }
-    map.getValue()
-        .forEach(pair -> action.accept(text(key, pair.getKeyNode()), pair.getValueNode()));
+    return map.getValue();
   }
 
   private String text(String key, Node node) {

@@ -271,17 +271,12 @@ public final class NamedPeople extends SampleGroups {
       throw new DataFormatException(
           "With privacy.epsilon, windows need 'together: COLUMN' in data.yaml, because one more row would shift all later windows.");
     }
-    person.ifPresent(
-        column -> {
-          for (int last : rows) {
-            if (IntStream.range(last + 1 - window, last)
-                .anyMatch(row -> column.word(row) != column.word(last))) {
-              throw new DataFormatException(
-                  "With privacy.epsilon, a window must have one %s; write a file for each.",
-                  column.name());
-            }
-          }
-        });
+    if (person.isPresent()
+        && IntStream.of(rows).anyMatch(last -> person.get().varies(last, window))) {
+      throw new DataFormatException(
+          "With privacy.epsilon, a window must have one %s; write a file for each.",
+          person.get().name());
+    }
   }
 
   @Override

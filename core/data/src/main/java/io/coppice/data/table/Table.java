@@ -205,7 +205,7 @@ public final class Table {
       throw new DataFormatException("%s: %s has too many different values.", file(), name);
     }
     int start = last + 1 - options.window();
-    if (IntStream.range(start, last).anyMatch(row -> column.word(row) != column.word(last))) {
+    if (column.varies(last, options.window())) {
       throw new DataFormatException(
           "%sThe next %d rows are one sample, but differ in %s; write a file for each value.",
           place(start), options.window(), name);
@@ -361,12 +361,11 @@ public final class Table {
     }
     deleted.forEach(
         (title, count) ->
-            notes.add(
-                Diagnostic.warning(
-                    "deleted-rows",
-                    "Left out %s that %s marks as deleted. The file must not hold their earlier versions. If they are not erased, add 'keep: [%2$s]' to data.yaml.",
-                    Figures.count(count, "row"),
-                    title)));
+            notes.warn(
+                "deleted-rows",
+                "Left out %s that %s marks as deleted. The file must not hold their earlier versions. If they are not erased, add 'keep: [%2$s]' to data.yaml.",
+                Figures.count(count, "row"),
+                title));
   }
 
   private Column newColumn(String name) {
@@ -427,21 +426,14 @@ public final class Table {
                   column -> column.role() == ColumnRole.PEOPLE && options.mentions(column.title()))
               .toList());
     }
-    return agreed
-        .get()
-        .person()
-        .map(
-            title ->
-                any(title)
-                    .or(
-                        () ->
-                            names.stream()
-                                .filter(column -> column.title().equals(title))
-                                .findFirst())
-                    .orElseThrow(
-                        () ->
-                            AgreedSchema.misfit(
-                                file(), "it lacks " + title + ", which identifies people")));
+    String title = agreed.get().person().get();
+    Optional<Column> found =
+        any(title)
+            .or(() -> names.stream().filter(column -> column.title().equals(title)).findFirst());
+    if (found.isEmpty()) {
+      throw AgreedSchema.misfit(file(), "it lacks " + title + ", which identifies people");
+    }
+    return found;
   }
 
   /**
@@ -468,8 +460,15 @@ public final class Table {
     }
   }
 
-  /** Adds a cell that has a type. */
-  public void add(int position, Object cell) {
+  /** Adds a row whose cells have types. */
+  public void addRow(long line, IntFunction<?> cells) {
+    for (int c = 0; c < targets.size(); c++) {
+      add(c, cells.apply(c));
+    }
+    endRow(line);
+  }
+
+  private void add(int position, Object cell) {
     switch (cell) {
       case null -> add(position, "", Float.NaN);
       case Number number -> add(position, Notation.text(number), number.floatValue());

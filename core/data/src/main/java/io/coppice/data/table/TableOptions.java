@@ -31,6 +31,7 @@ import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
 import org.yaml.snakeyaml.nodes.MappingNode;
 import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.NodeTuple;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 import org.yaml.snakeyaml.reader.UnicodeReader;
@@ -144,11 +145,8 @@ public record TableOptions(
   }
 
   public MissingValues missingValues(String title) {
-    return MissingValues.with(
-            Stream.concat(
-                    gaps.stream(),
-                    schema.column(title).stream().flatMap(column -> column.gaps().stream()))
-                .toList())
+    List<String> own = schema.column(title).map(ColumnSchema::gaps).orElse(List.of());
+    return MissingValues.with(Stream.concat(gaps.stream(), own.stream()).toList())
         .except(schema.column(title).map(ColumnSchema::values).orElse(List.of()));
   }
 
@@ -214,14 +212,12 @@ public record TableOptions(
             ? Files.newInputStream(file)
             : InputStream.nullInputStream()) {
       Node document = new Yaml(PlainYaml.options()).compose(new UnicodeReader(in));
-      TableSchema schema =
-          document instanceof MappingNode keys
-              ? TableSchema.takeFrom(keys, file)
-              : TableSchema.NONE;
-      Mapping mapping =
-          document instanceof MappingNode keys
-              ? Mapping.takeFrom(keys, file)
-              : new Mapping(file, false);
+      TableSchema schema = TableSchema.NONE;
+      Mapping mapping = new Mapping(file, false);
+      if (document instanceof MappingNode keys) {
+        schema = TableSchema.takeFrom(keys, file);
+        mapping = Mapping.takeFrom(keys, file);
+      }
       Object content = document == null ? null : asText(document);
       ObjectNode entries =
           MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
@@ -260,11 +256,9 @@ public record TableOptions(
       case SequenceNode list -> list.getValue().stream().map(TableOptions::asText).toList();
       case MappingNode map -> {
         Map<String, Object> entries = new LinkedHashMap<>();
-        map.getValue()
-            .forEach(
-                entry ->
-                    entries.put(
-                        String.valueOf(asText(entry.getKeyNode())), asText(entry.getValueNode())));
+        for (NodeTuple entry : map.getValue()) {
+          entries.put(String.valueOf(asText(entry.getKeyNode())), asText(entry.getValueNode()));
+        }
         yield entries;
       }
       case ScalarNode word when !word.isPlain() || !word.getValue().isEmpty() -> word.getValue();

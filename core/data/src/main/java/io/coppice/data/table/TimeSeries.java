@@ -1,15 +1,14 @@
 package io.coppice.data.table;
 
-import static io.coppice.common.Preconditions.format;
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toList;
 
+import io.coppice.data.Notes;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -22,11 +21,13 @@ final class TimeSeries {
   private static final double FEW_REPEATS = 0.1;
 
   private final Table table;
+  private final Notes notes;
   private final int window;
   private List<List<Integer>> series;
 
   private TimeSeries(Table table, List<List<Integer>> files) {
     this.table = table;
+    this.notes = table.notes();
     this.window = table.options().window();
     this.series = files;
   }
@@ -44,41 +45,30 @@ final class TimeSeries {
         .filter(column -> column.role() == ColumnRole.TOGETHER || areLong(by(column)))
         .findFirst()
         .ifPresent(this::divideBy);
-    table
-        .time()
-        .ifPresent(
-            time -> {
-              separateSimultaneous(time, names, label);
-              order(time);
-            });
-    table
-        .notes()
-        .warnIf(
-            tooShort(series) > 0,
-            "short-series",
-            "Skipped %,d of %,d time series, because they are shorter than a window.",
-            tooShort(series),
-            series.size());
+    if (table.time().isPresent()) {
+      separateSimultaneous(table.time().get(), names, label);
+      order(table.time().get());
+    }
+    notes.warnIf(
+        tooShort(series) > 0,
+        "short-series",
+        "Skipped %,d of %,d time series, because they are shorter than a window.",
+        tooShort(series),
+        series.size());
     return series;
   }
 
   private List<List<Integer>> by(Column column) {
     return series.stream()
-        .flatMap(
-            rows ->
-                rows.stream()
-                    .collect(
-                        Collectors.groupingBy(
-                            column::word, LinkedHashMap::new, Collectors.toList()))
-                    .values()
-                    .stream())
+        .map(rows -> rows.stream().collect(groupingBy(column::word, LinkedHashMap::new, toList())))
+        .flatMap(parts -> parts.values().stream())
         .toList();
   }
 
   private void divideBy(Column column) {
     int before = series.size();
     series = by(column);
-    table.notes().addIf(series.size() > before, "Each window has rows of one %s.", column.name());
+    notes.addIf(series.size() > before, "Each window has rows of one %s.", column.name());
   }
 
   private long tooShort(List<List<Integer>> parts) {
@@ -120,30 +110,25 @@ final class TimeSeries {
 
   private void order(TimeColumn time) {
     List<List<Integer>> ordered = new ArrayList<>();
-    Set<String> told = new LinkedHashSet<>();
     for (List<Integer> rows : series) {
       List<List<Integer>> parts = ordered(rows, time);
       ordered.addAll(parts);
       if (!parts.equals(List.of(rows))) {
-        told.add(
-            format(
-                parts.size() == 1
-                    ? "%s: The rows are sorted by %s before windows are cut."
-                    : "%s: %s jumps back in places, so a new time series begins at each.",
-                table.file(rows.getFirst()),
-                time.column().name()));
+        notes.add(
+            parts.size() == 1
+                ? "%s: The rows are sorted by %s before windows are cut."
+                : "%s: %s jumps back in places, so a new time series begins at each.",
+            table.file(rows.getFirst()),
+            time.column().name());
       }
     }
     series = ordered;
-    told.forEach(table.notes()::add);
-    table
-        .notes()
-        .warnIf(
-            repeatTimes(time, series),
-            "repeated-times",
-            "Some rows have the same %s, and keep their order. If they come from different machines,"
-                + " add 'together: COLUMN' to data.yaml.",
-            time.column().name());
+    notes.warnIf(
+        repeatTimes(time, series),
+        "repeated-times",
+        "Some rows have the same %s, and keep their order. If they come from different machines,"
+            + " add 'together: COLUMN' to data.yaml.",
+        time.column().name());
   }
 
   /** Sorting would mix recordings that have the same times, so these become several series. */

@@ -82,37 +82,27 @@ public final class OutlierCheck {
           && column.filled() >= RareValueSuppression.MIN_COUNTED) {
         int stride = Math.ceilDiv(table.rows(), SAMPLE);
         OutlierCheck values = new OutlierCheck(table, column, classes, stride);
-        values
-            .twoUnits()
-            .flatMap(
-                where ->
-                    stride == 1
-                        ? Optional.of(where)
-                        : new OutlierCheck(table, column, classes, 1).twoUnits())
-            .ifPresentOrElse(
-                where ->
-                    notes.warnItem(
-                        "mixed-units",
-                        "These columns seem to mix two units; if so, convert them: %s.",
-                        where),
-                () ->
-                    values
-                        .outliers(persons)
-                        .ifPresent(
-                            where ->
-                                notes.warnItem(
-                                    "outliers",
-                                    "Check these outliers for typing errors: %s.",
-                                    where)));
+        Optional<String> units = values.twoUnits();
+        if (units.isPresent() && stride > 1) {
+          units = new OutlierCheck(table, column, classes, 1).twoUnits();
+        }
+        if (units.isPresent()) {
+          notes.warnItem(
+              "mixed-units",
+              "These columns seem to mix two units; if so, convert them: %s.",
+              units.get());
+        } else {
+          values.noteOutliers(persons, notes);
+        }
       }
     }
   }
 
-  private Optional<String> outliers(long[] persons) {
+  private void noteOutliers(long[] persons, Notes notes) {
     Bounds common = Bounds.of(column::number, persons).orElse(Bounds.NONE);
     if (common.widened().low() <= column.range().getMin()
         && column.range().getMax() <= common.widened().high()) {
-      return Optional.empty();
+      return;
     }
     Bounds usual = plausible(common);
     Set<Float> codes = column.missingValueCodes();
@@ -121,9 +111,10 @@ public final class OutlierCheck {
             .filter(row -> column.number(row) < usual.low() || column.number(row) > usual.high())
             .filter(row -> !codes.contains(column.number(row))) // these get their own warning
             .toArray();
-    return far.length == 0
-        ? Optional.empty()
-        : Optional.of(column.name() + " (" + lines(far) + ")");
+    if (far.length > 0) {
+      String where = column.name() + " (" + lines(far) + ")";
+      notes.warnItem("outliers", "Check these outliers for typing errors: %s.", where);
+    }
   }
 
   /** Amounts and counts have long tails. The further a tail reaches, the further it may go on. */

@@ -70,10 +70,11 @@ public final class SchemaSkew {
    */
   public static List<Diagnostic> unknownWords(Dataset data, DataSpec run) {
     Notes notes = new Notes();
+    Optional<Table> table = TableSamples.of(data).map(TableSamples::table);
     for (Feature feature : run.columns()) {
       Optional<Column> column =
-          TableSamples.of(data)
-              .flatMap(rows -> rows.table().find(feature.name()))
+          table
+              .flatMap(rows -> rows.find(feature.name()))
               .filter(found -> found.role() == ColumnRole.VALUES);
       if (column.isPresent() && feature instanceof Feature.Category category) {
         String name = category.name();
@@ -102,10 +103,7 @@ public final class SchemaSkew {
                   "The run does not know these categories of %s, so they are treated as 'other': %s.%s",
                   name,
                   DataSpec.listed(words),
-                  MappingAdvice.forWords(
-                      TableSamples.of(data).orElseThrow().table(),
-                      column.get(),
-                      category.values())));
+                  MappingAdvice.forWords(table.get(), column.get(), category.values())));
         }
       }
     }

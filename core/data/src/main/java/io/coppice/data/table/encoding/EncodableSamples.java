@@ -60,7 +60,7 @@ public final class EncodableSamples extends TableSamples {
   @Override
   public DataSpec propose(Dataset data, List<String> names, Notes notes) {
     Dataset labelled = data.labelled();
-    return new TableReview(this, labelled, data.grouping(), notes)
+    return new TableReview(this, labelled, notes)
         .propose()
         .withInterval(table().options().schema().interval().or(() -> SamplingRate.usual(this)))
         .with(names, labelled.shares(names));

@@ -60,12 +60,12 @@ public final class Drift {
                     Notation.plain(mean.found.getAverage(), 3)));
       }
     }
-    return Optional.of(drifted)
-        .filter(columns -> !columns.isEmpty())
-        .map(DataSpec::listed)
-        .map(
-            listed ->
-                Diagnostic.warning(
-                    "drift", "These means have drifted from the training data: %s.", listed));
+    return drifted.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "drift",
+                "These means have drifted from the training data: %s.",
+                DataSpec.listed(drifted)));
   }
 }

@@ -84,14 +84,11 @@ public final class NewRows {
                 feature.name(),
                 new Cell(column.hasWords() ? column.text(row) : "", column.number(row))));
     Table table = samples.table();
-    boolean isShort = !table.shortLines().isEmpty() && table.shortLines().contains(table.line(row));
-    return new Row(
-        cells,
-        Map.of(),
-        List.of(),
-        isShort
-            ? List.of(Diagnostic.warning("short-row", "has fewer cells than the header"))
-            : List.of());
+    Row found = new Row(cells, Map.of(), List.of(), new ArrayList<>());
+    if (!table.shortLines().isEmpty() && table.shortLines().contains(table.line(row))) {
+      found.warn("short-row", "has fewer cells than the header");
+    }
+    return found;
   }
 
   private List<Row> rows(int sample) {

@@ -29,6 +29,10 @@ public record Row(
     static final Cell MISSING = new Cell("", Float.NaN);
   }
 
+  void warn(String code, String message) {
+    warnings.add(Diagnostic.warning(code, message));
+  }
+
   /** The cell of a column; missing if it has one of the model's codes for that. */
   Cell cell(Feature column) {
     Cell cell = cells.getOrDefault(column.name(), Cell.MISSING);

@@ -1,6 +1,5 @@
 package io.coppice.data.table.prediction;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
@@ -55,13 +54,9 @@ public final class RowReader {
     this.model = model;
     this.options = options;
 
-    options
-        .schema()
-        .columns()
-        .keySet()
-        .forEach(
-            title ->
-                missingByColumn.put(options.mapping().name(title), options.missingValues(title)));
+    for (String title : options.schema().columns().keySet()) {
+      missingByColumn.put(options.mapping().name(title), options.missingValues(title));
+    }
     for (Feature feature : model.columns()) {
       MissingValues missing =
           missingByColumn.getOrDefault(feature.name(), MissingValues.with(options.gaps()));
@@ -179,10 +174,7 @@ public final class RowReader {
       return notation.get().number(text);
     }
     if (Float.compare(point, comma) != 0) {
-      row.warnings()
-          .add(
-              Diagnostic.warning(
-                  "ambiguous-number", column.name() + " was read as " + Notation.plain(point)));
+      row.warn("ambiguous-number", column.name() + " was read as " + Notation.plain(point));
     }
     return point;
   }
@@ -198,13 +190,10 @@ public final class RowReader {
     List<String> titles = List.copyOf(fields.keySet());
     try {
       table.begin(Path.of(source), source + ":", titles);
-      for (int c = 0; c < titles.size(); c++) {
-        table.add(c, fields.get(titles.get(c)));
-      }
-      table.endRow(1);
+      table.addRow(1, c -> fields.get(titles.get(c)));
       options.mapping().applyTo(table);
-      LabelColumn none = new LabelColumn(Optional.empty(), Optional.empty());
-      TableSamples sample = new EncodableSamples(table, none, Optional.empty(), new int[1], 1);
+      TableSamples sample =
+          new EncodableSamples(table, LabelColumn.NONE, Optional.empty(), new int[1], 1);
       model.columns().forEach(feature -> MappingAdvice.require(sample, feature, model.columns()));
       return source + " lacks a column of the model.";
     } catch (DataFormatException e) {

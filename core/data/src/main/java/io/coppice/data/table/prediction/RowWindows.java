@@ -1,6 +1,6 @@
 package io.coppice.data.table.prediction;
 
-import io.coppice.common.Diagnostic;
+import io.coppice.common.Caches;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Feature;
 import io.coppice.data.Notation;
@@ -9,7 +9,6 @@ import io.coppice.data.table.Dates;
 import io.coppice.data.table.TableOptions;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,7 +31,7 @@ public final class RowWindows {
   private final int length;
   private final RowReader reader;
   private final TableOptions options;
-  private final Map<String, Deque<Entry>> series = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<String, Deque<Entry>> series = Caches.lru(MAX_SERIES);
 
   /** The titles of the last record, and those among them that tell series and time. */
   private Set<String> titles = Set.of();
@@ -69,10 +68,7 @@ public final class RowWindows {
     }
     hasHadNames |= !names.isEmpty();
     if (key.isEmpty()) {
-      row.warnings()
-          .add(
-              Diagnostic.warning(
-                  "no-record-key", "has no key, so other partitions may have rows of its window"));
+      row.warn("no-record-key", "has no key, so other partitions may have rows of its window");
     }
     String name =
         own.isEmpty() ? key.orElse("") : own.stream().sorted().map(fields::get).toList().toString();
@@ -81,18 +77,12 @@ public final class RowWindows {
     if (!rows.isEmpty() && time < rows.getLast().time) {
       rows.clear();
     } else if (!rows.isEmpty() && time == rows.getLast().time && own.isEmpty()) {
-      row.warnings()
-          .add(
-              Diagnostic.warning(
-                  "repeated-times",
-                  clock.orElseThrow() + " repeats, so the window may mix several series"));
+      row.warn(
+          "repeated-times", clock.orElseThrow() + " repeats, so the window may mix several series");
     }
     rows.add(new Entry(row, position, time));
     if (rows.size() > length) {
       rows.remove();
-    }
-    if (series.size() > MAX_SERIES) {
-      series.remove(series.keySet().iterator().next());
     }
     return rows.stream().map(Entry::row).toList();
   }

@@ -5,7 +5,6 @@ import io.coppice.data.table.FileFormat.Quirk;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.reading.Lines.Line;
 import java.io.IOException;
-import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashSet;
@@ -20,8 +19,7 @@ record AgreedLayout(FileFormat format) {
 
   /** The records of a text file. */
   Lines lines(Path file) {
-    return new TextFile(file, Charset.forName(format.encoding()), false)
-        .lines(format.separator().charAt(0), true);
+    return new TextFile.Separated(file, format.encoding(), format.separator(), true);
   }
 
   /**
@@ -64,11 +62,8 @@ record AgreedLayout(FileFormat format) {
       }
       List<String> own =
           header.stream()
-              .map(
-                  title ->
-                      format.titles().contains(title)
-                          ? format.units().get(format.titles().indexOf(title))
-                          : "")
+              .map(format.titles()::indexOf)
+              .map(column -> column < 0 ? "" : format.units().get(column))
               .toList();
       return Optional.of(
           new TableLayout(source, format, header, own, skipped, at, noRows, Optional.empty()));

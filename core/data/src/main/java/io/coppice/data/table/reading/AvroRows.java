@@ -1,5 +1,6 @@
 package io.coppice.data.table.reading;
 
+import io.coppice.common.Buffers;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.table.Table;
 import java.io.EOFException;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Conversion;
@@ -57,10 +59,10 @@ public final class AvroRows {
   private AvroRows() {}
 
   /** The columns of a container file, in the order of their first occurrence. */
-  static List<String> columns(Path file, Runnable onTombstone) {
+  static Set<String> columns(Path file, Runnable onTombstone) {
     Set<String> columns = new LinkedHashSet<>();
     forEach(file, onTombstone, row -> columns.addAll(row.keySet()));
-    return List.copyOf(columns);
+    return columns;
   }
 
   /** Adds the records of a container file to a table. */
@@ -72,13 +74,10 @@ public final class AvroRows {
         () -> {},
         row -> {
           number[0]++;
-          if (table.skipsDeleted(c -> row.get(columns.get(c)))) {
-            return;
+          IntFunction<Object> cells = c -> row.get(columns.get(c));
+          if (!table.skipsDeleted(cells)) {
+            table.addRow(number[0], cells);
           }
-          for (int c = 0; c < columns.size(); c++) {
-            table.add(c, row.get(columns.get(c)));
-          }
-          table.endRow(number[0]);
         });
   }
 
@@ -149,13 +148,8 @@ public final class AvroRows {
 
   private static BigDecimal decimal(GenericRecord parts) {
     return new BigDecimal(
-        new BigInteger(bytes((ByteBuffer) parts.get("value"))), (Integer) parts.get("scale"));
-  }
-
-  private static byte[] bytes(ByteBuffer buffer) {
-    byte[] copy = new byte[buffer.remaining()];
-    buffer.duplicate().get(copy);
-    return copy;
+        new BigInteger(Buffers.toArray((ByteBuffer) parts.get("value"))),
+        (Integer) parts.get("scale"));
   }
 
   private static Schema branch(Schema union, Object value) {
@@ -184,7 +178,7 @@ public final class AvroRows {
       case BigDecimal id when id.scale() == 0 && id.precision() > 15 -> id.toBigInteger();
       case BigDecimal number -> number.doubleValue();
       case Number _, Boolean _ -> value;
-      case ByteBuffer buffer -> text(bytes(buffer));
+      case ByteBuffer buffer -> text(Buffers.toArray(buffer));
       case GenericFixed fixed -> text(fixed.bytes());
       default -> value.toString();
     };

@@ -97,12 +97,6 @@ record ExcelSheet(Path file, String name) implements Lines {
     }
   }
 
-  /** Numbers are no texts in Excel, so there is no decimal mark to find. */
-  @Override
-  public Optional<Notation> notation() {
-    return Optional.of(Notation.POINT);
-  }
-
   @Override
   public Stream<Line> read() throws IOException {
     ReadableWorkbook book = open(file);

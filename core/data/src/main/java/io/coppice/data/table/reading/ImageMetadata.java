@@ -63,16 +63,9 @@ public final class ImageMetadata {
   /** Decodes images that it {@link #covers}. */
   public Dataset read(List<Images.Sample> found) {
     List<Images.Sample> samples =
-        found.stream()
-            .map(
-                s ->
-                    new Images.Sample(
-                        s.file(), s.className(), s.place(), rows.get(s.file().name())))
-            .toList();
+        found.stream().map(s -> s.inRow(rows.get(s.file().name()))).toList();
     List<Column> names =
-        Stream.concat(
-                table.names(new LabelColumn(Optional.empty(), Optional.empty())).stream(),
-                Stream.of(paths))
+        Stream.concat(table.names(LabelColumn.NONE).stream(), Stream.of(paths))
             .filter(column -> differsWithinAClass(column, samples))
             .toList();
     return Images.read(

@@ -11,7 +11,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
-import io.coppice.data.Notation;
 import io.coppice.data.table.Table;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -50,9 +49,11 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
   private static final int MAX_KEYS = 16_384;
 
   /**
+   * The keys of all objects, in the order of their first occurrence.
+   *
    * @param isAlone false for one of several files, which may well hold a single record
    */
-  static JsonRows open(Path file, boolean isAlone, Runnable onTombstone, Table table)
+  static Set<String> keysIn(Path file, boolean isAlone, Runnable onTombstone, Table table)
       throws IOException {
     Set<String> keys = new LinkedHashSet<>();
     boolean skipsBroken = table.options().agreed().isPresent();
@@ -73,7 +74,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
       throw new DataFormatException(
           "%s holds a single object; it must hold a list with an object for each row.", file);
     }
-    return new JsonRows(file, List.copyOf(keys), skipsBroken);
+    return keys;
   }
 
   /** The values of a row. Those of an object in it are called {@code user.age}. */
@@ -113,19 +114,16 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
       throws IOException {
     if (skipsBroken && hasLines(file)) {
       LineNumberReader text = text(file);
+      Runnable reportLine =
+          () ->
+              onBroken.accept(
+                  file.getFileName()
+                      + ":"
+                      + text.getLineNumber()
+                      + " is not a JSON object in UTF-8");
       return text.lines()
           .filter(line -> !line.isBlank())
-          .<JsonNode>mapMulti(
-              (line, next) ->
-                  parse(line)
-                      .ifPresentOrElse(
-                          next,
-                          () ->
-                              onBroken.accept(
-                                  file.getFileName()
-                                      + ":"
-                                      + text.getLineNumber()
-                                      + " is not a JSON object in UTF-8")))
+          .<JsonNode>mapMulti((line, next) -> parse(line).ifPresentOrElse(next, reportLine))
           .onClose(() -> Lines.close(text));
     }
     MappingIterator<JsonNode> values =
@@ -164,26 +162,17 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
   private static Stream<ObjectNode> rows(Stream<JsonNode> values, Path file, Runnable onTombstone) {
     return values
         .map(ConnectEnvelope::unwrap)
-        .filter(
-            row -> {
-              if (row.isNull()) {
-                onTombstone.run();
-              }
-              return !row.isNull();
-            })
-        .map(
-            row -> {
+        .mapMulti(
+            (row, next) -> {
               if (row instanceof ObjectNode object) {
-                return object;
+                next.accept(object);
+              } else if (row.isNull()) {
+                onTombstone.run();
+              } else {
+                throw new DataFormatException(
+                    file + " is not a table: it must hold a list of objects with the same keys.");
               }
-              throw new DataFormatException(
-                  file + " is not a table: it must hold a list of objects with the same keys.");
             });
-  }
-
-  @Override
-  public Optional<Notation> notation() {
-    return Optional.of(Notation.POINT);
   }
 
   /** The keys come first. Lines are numbered by object. */

@@ -41,9 +41,9 @@ public interface Lines {
   /** The file, for messages. */
   Path file();
 
-  /** How numbers are written, if the format of the file says so. */
+  /** How numbers are written; empty for text. Excel and JSON have no decimal mark to find. */
   default Optional<Notation> notation() {
-    return Optional.empty();
+    return separator().isEmpty() ? Optional.of(Notation.POINT) : Optional.empty();
   }
 
   /** What separates the cells; empty unless the file is text. */

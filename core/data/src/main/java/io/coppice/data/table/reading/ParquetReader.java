@@ -150,7 +150,7 @@ final class ParquetReader {
    *
    * @throws DataFormatException naming file, row and column of what is wrong
    */
-  static void read(Path file, TableOptions options, Table table) {
+  static void read(Path file, Table table) {
     try (ParquetFileReader reader =
             ParquetFileReader.open(new Guarded(InputFile.of(file), new AtomicInteger()));
         RowReader rows = reader.rowReader()) {
@@ -169,7 +169,7 @@ final class ParquetReader {
       for (int i = 0; i < nodes.size(); i++) {
         String name = nodes.get(i).name();
         boolean isIgnored =
-            options.ignore().contains(name) && !(nodes.get(i) instanceof PrimitiveNode);
+            table.options().ignore().contains(name) && !(nodes.get(i) instanceof PrimitiveNode);
         if (!image.equals(Optional.of(name))) {
           Object sample = isIgnored ? null : samples.get(name);
           sources.add(source(nodes.get(i), isIgnored ? -1 : i, sample, reader, table));
@@ -294,15 +294,12 @@ final class ParquetReader {
       if (table.skipsDeleted(cells::get)) {
         continue;
       }
-      for (int c = 0; c < cells.size(); c++) {
-        table.add(c, cells.get(c));
-      }
       if (image.isPresent()) {
         byte[] bytes = bytes(rows.getValue(image.get()));
 
         table.images().add(new ImageFile(place, () -> new ByteArrayInputStream(bytes)));
       }
-      table.endRow(row);
+      table.addRow(row, cells::get);
     }
     return row - 1;
   }

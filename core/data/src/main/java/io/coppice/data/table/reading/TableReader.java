@@ -18,7 +18,6 @@ import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -52,7 +51,7 @@ public final class TableReader {
     List<String> fields = fields(files, table);
     for (Path file : files) {
       if (file.toString().matches("(?i).*\\.parquet")) {
-        ParquetReader.read(file, options, table);
+        ParquetReader.read(file, table);
       } else if (file.toString().matches(AVRO)) {
         AvroRows.read(file, fields, table);
       } else {
@@ -94,11 +93,9 @@ public final class TableReader {
       try {
         Runnable onTombstone = () -> ChangeLog.checkTombstone(file, options);
         if (file.toString().matches(AVRO)) {
-          byFile.add(new LinkedHashSet<>(AvroRows.columns(file, onTombstone)));
+          byFile.add(AvroRows.columns(file, onTombstone));
         } else if (file.toString().matches(JSON)) {
-          byFile.add(
-              new LinkedHashSet<>(
-                  JsonRows.open(file, files.size() == 1, onTombstone, table).keys()));
+          byFile.add(JsonRows.keysIn(file, files.size() == 1, onTombstone, table));
         }
       } catch (IOException e) {
         throw DataFormatException.unreadable(file.toString(), e);

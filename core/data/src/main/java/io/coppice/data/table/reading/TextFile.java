@@ -2,6 +2,7 @@ package io.coppice.data.table.reading;
 
 import de.siegmar.fastcsv.reader.CsvParseException;
 import de.siegmar.fastcsv.reader.CsvReader;
+import de.siegmar.fastcsv.reader.CsvReader.CsvReaderBuilder;
 import de.siegmar.fastcsv.reader.CsvRecord;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
@@ -117,75 +118,63 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
 
   /** Its lines, cut by a separator; a blank means any number of them. Empty lines are left out. */
   Lines lines(char separator) {
-    return lines(separator, false);
+    return new Separated(path, charset.name(), String.valueOf(separator), false);
   }
 
   /**
+   * The lines of a text file, cut into cells.
+   *
    * @param isStrict whether to read {@link CsvRecords}; one with an open quotation mark has the
    *     cells {@link #UNCLOSED}
    */
-  Lines lines(char separator, boolean isStrict) {
-    var parser =
-        CsvReader.builder()
-            .fieldSeparator(separator)
-            .allowExtraFields(true)
-            .allowMissingFields(true)
-            .allowExtraCharsAfterClosingQuote(true);
-    // In this form, split needs no regular expression.
-    String quoted = (Character.isLetterOrDigit(separator) ? "" : "\\") + separator;
-    return new Lines() {
-      @Override
-      public Path file() {
-        return path;
-      }
-
-      @Override
-      public String separator() {
-        return String.valueOf(separator);
-      }
-
-      @Override
-      public String encoding() {
-        return charset.name();
-      }
-
-      @Override
-      public Stream<Line> read() throws IOException {
-        Reader text = separator == BLANK ? new SingleBlanks(text()) : text();
-        Stream<Line> lines =
-            isStrict
-                ? CsvRecords.of(new BufferedReader(text).lines(), separator)
-                    .map(record -> new Line(record.line(), cells(record.content())))
-                : parser.ofCsvRecord(text).stream()
-                    .map(record -> new Line(record.getStartingLineNumber(), record.getFields()));
-        return lines.onClose(() -> Lines.close(text));
-      }
-
-      private List<String> cells(String record) {
-        if (record.indexOf('"') < 0) { // a parser for each line would take most of the time
-          return Arrays.asList(record.split(quoted, -1));
-        }
-        try {
-          List<String> cells =
-              parser.ofCsvRecord(record + "\n").stream()
-                  .map(CsvRecord::getFields)
-                  .findFirst()
-                  .orElse(List.of(""));
-          return !record.contains("\n") && cells.getLast().endsWith("\n") ? UNCLOSED : cells;
-        } catch (CsvParseException e) {
-          return UNCLOSED;
-        }
-      }
-    };
-  }
-
-  private Reader text() throws IOException {
-    BufferedReader text =
-        new BufferedReader(new InputStreamReader(DataFiles.open(path), charset), BUFFER);
-    text.mark(1);
-    if (text.read() != BYTE_ORDER_MARK) {
-      text.reset();
+  record Separated(Path file, String encoding, String separator, boolean isStrict)
+      implements Lines {
+    @Override
+    public Stream<Line> read() throws IOException {
+      char mark = separator.charAt(0);
+      CsvReaderBuilder parser =
+          CsvReader.builder()
+              .fieldSeparator(mark)
+              .allowExtraFields(true)
+              .allowMissingFields(true)
+              .allowExtraCharsAfterClosingQuote(true);
+      // In this form, split needs no regular expression.
+      String quoted = (Character.isLetterOrDigit(mark) ? "" : "\\") + mark;
+      Reader text = mark == BLANK ? new SingleBlanks(text()) : text();
+      Stream<Line> lines =
+          isStrict
+              ? CsvRecords.of(new BufferedReader(text).lines(), mark)
+                  .map(record -> new Line(record.line(), cells(record.content(), quoted, parser)))
+              : parser.ofCsvRecord(text).stream()
+                  .map(record -> new Line(record.getStartingLineNumber(), record.getFields()));
+      return lines.onClose(() -> Lines.close(text));
     }
-    return text;
+
+    private static List<String> cells(String record, String quoted, CsvReaderBuilder parser) {
+      if (record.indexOf('"') < 0) { // a parser for each line would take most of the time
+        return Arrays.asList(record.split(quoted, -1));
+      }
+      try {
+        List<String> cells =
+            parser.ofCsvRecord(record + "\n").stream()
+                .map(CsvRecord::getFields)
+                .findFirst()
+                .orElse(List.of(""));
+        return !record.contains("\n") && cells.getLast().endsWith("\n") ? UNCLOSED : cells;
+      } catch (CsvParseException e) {
+        return UNCLOSED;
+      }
+    }
+
+    private Reader text() throws IOException {
+      BufferedReader text =
+          new BufferedReader(
+              new InputStreamReader(DataFiles.open(file), Charset.forName(encoding)), BUFFER);
+      text.mark(1);
+      if (text.read() != BYTE_ORDER_MARK) {
+        text.reset();
+      }
+      return text;
+    }
   }
 }

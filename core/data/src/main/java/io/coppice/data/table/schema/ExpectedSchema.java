@@ -40,6 +40,7 @@ public final class ExpectedSchema {
   /** One for each person, so that a person with many rows changes no kind. */
   private final int[] firstRows;
 
+  private final Optional<TableSamples> samples;
   private final Optional<Table> table;
 
   /** Empty if no title tells it. */
@@ -58,13 +59,14 @@ public final class ExpectedSchema {
    */
   public ExpectedSchema(Dataset data) {
     this.data = data;
-    this.firstRows = TableSamples.of(data).map(rows -> rows.firstRows(data)).orElse(new int[0]);
-    this.table = TableSamples.of(data).map(TableSamples::table);
+    this.samples = TableSamples.of(data);
+    this.firstRows = samples.map(rows -> rows.firstRows(data)).orElse(new int[0]);
+    this.table = samples.map(TableSamples::table);
     this.label = table.flatMap(rows -> LabelColumn.byTitle(rows, Optional.empty()));
     long[] sources = data.sources();
     this.classes = table.isPresent() ? List.of() : frequent(data::className, sources);
     for (Column column : table.map(Table::columns).orElse(List.of())) {
-      TableSamples rows = TableSamples.of(data).orElseThrow();
+      TableSamples rows = samples.orElseThrow();
       boolean isUnread =
           column.role() != ColumnRole.VALUES
               && !isLabel(column)
@@ -122,23 +124,22 @@ public final class ExpectedSchema {
               .map(this::shown)
               .toList());
     }
-    lines.put(
-        "a person",
-        List.of(
-            data.personColumn()
-                .map(
-                    name ->
-                        "all samples with the same "
-                            + name
-                            + (hasIdentifier()
-                                ? "; each has a privacy budget of its own"
-                                : "; if that never changes, write 'identifier: " + name + "'"))
-                .orElse("each sample; if a column identifies people, write 'together: COLUMN'")));
-    if (data.grouping().describesNoPeople()) {
-      lines.put("a person", List.of("none, as data.yaml declares"));
-    }
+    lines.put("a person", List.of(aboutPerson()));
     lines.values().removeIf(List::isEmpty);
     return lines;
+  }
+
+  private String aboutPerson() {
+    if (data.grouping().describesNoPeople()) {
+      return "none, as data.yaml declares";
+    }
+    String sentence =
+        hasIdentifier()
+            ? "all samples with the same %s; each has a privacy budget of its own"
+            : "all samples with the same %s; if that never changes, write 'identifier: %1$s'";
+    return data.personColumn()
+        .map(sentence::formatted)
+        .orElse("each sample; if a column identifies people, write 'together: COLUMN'");
   }
 
   /** Whether the owner has declared a column of lasting identifiers. */
@@ -238,11 +239,10 @@ public final class ExpectedSchema {
   public void checkTitles(DataSpec spec) {
 
     data.checkColumns(spec);
-    TableSamples.of(data)
-        .ifPresent(
-            rows ->
-                spec.columns()
-                    .forEach(column -> MappingAdvice.require(rows, column, spec.columns())));
-    TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
+    if (samples.isPresent()) {
+      spec.columns()
+          .forEach(column -> MappingAdvice.require(samples.get(), column, spec.columns()));
+      samples.get().privateLabel(spec, firstRows);
+    }
   }
 }

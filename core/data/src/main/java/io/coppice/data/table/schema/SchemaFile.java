@@ -1,6 +1,7 @@
 package io.coppice.data.table.schema;
 
 import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
@@ -75,10 +76,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
                                 name.equalsIgnoreCase(title)
                                     || name.equalsIgnoreCase(options.mapping().name(title))))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    new IllegalArgumentException(
-                        "'label: COLUMN' must name a column of the schema."));
+            .orElseThrow(() -> illegal("'label: COLUMN' must name a column of the schema."));
     for (String name :
         Stream.concat(options.ignore().stream(), options.together().stream()).toList()) {
       checkArgument(
@@ -90,15 +88,9 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
     columns.keySet().removeIf(title -> options.ignore().contains(title) || options.groupsBy(title));
     columns.values().removeIf(column -> column.kind().role != ColumnRole.VALUES);
 
-    options
-        .mapping()
-        .missing()
-        .forEach(
-            name ->
-                columns.putIfAbsent(
-                    name,
-                    new ColumnSchema(
-                        ColumnSchema.Kind.CATEGORY, List.of(), List.of(), List.of(), "")));
+    ColumnSchema unknown =
+        new ColumnSchema(ColumnSchema.Kind.CATEGORY, List.of(), List.of(), List.of(), "");
+    options.mapping().missing().forEach(name -> columns.putIfAbsent(name, unknown));
 
     List<Feature> features = new ArrayList<>();
     List<String> open = new ArrayList<>();
@@ -140,15 +132,13 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
    * @throws DataFormatException if they do not fit, or have other windows or bins of the label
    */
   public Dataset preprocess(Dataset test) {
-    TableSamples.of(test)
-        .map(TableSamples::table)
-        .ifPresent(
-            rows -> {
-              checkSame("window", TableOptions::window, rows);
-              if (!options.ranges().isEmpty()) {
-                checkSame("ranges", TableOptions::ranges, rows);
-              }
-            });
+    Optional<Table> rows = TableSamples.of(test).map(TableSamples::table);
+    if (rows.isPresent()) {
+      checkSame("window", TableOptions::window, rows.get());
+      if (!options.ranges().isEmpty()) {
+        checkSame("ranges", TableOptions::ranges, rows.get());
+      }
+    }
     return test.preprocess(spec);
   }
 

@@ -267,7 +267,7 @@ public final class SchemaInference {
     if (proposed.ignored().contains(column.name())) {
       return List.of();
     }
-    return new TableReview(samples, data, data.grouping(), new Notes()).frequent(column.original());
+    return new TableReview(samples, data, new Notes()).frequent(column.original());
   }
 
   /** A string of JSON is one of YAML, too. */

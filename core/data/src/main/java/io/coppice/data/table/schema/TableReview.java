@@ -18,7 +18,6 @@ import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.data.SampleGroups;
 import io.coppice.data.Vocabulary;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.ColumnRole;
@@ -71,7 +70,6 @@ public final class TableReview {
   private final List<String> names;
   private final Dataset labelled;
   private final Labels labels;
-  private final SampleGroups people;
   private final Notes notes;
 
   /** The samples that count for means and shares. */
@@ -86,8 +84,7 @@ public final class TableReview {
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
 
-  public TableReview(TableSamples samples, Dataset labelled, SampleGroups people, Notes notes) {
-    this.people = people;
+  public TableReview(TableSamples samples, Dataset labelled, Notes notes) {
     this.notes = notes;
     this.samples = samples;
     this.names = samples.features();
@@ -130,14 +127,9 @@ public final class TableReview {
     if (labels.target().isEmpty()) {
       reviewClasses(labels.names());
     }
-    Optional<String> label = samples.classes().column().map(Column::name);
-    return DataSpec.ofColumns(label, features, ignored)
-        .withLabelGaps(
-            samples
-                .classes()
-                .column()
-                .map(column -> column.missingValues().listed())
-                .orElse(List.of()));
+    Optional<MissingValues> gaps = samples.classes().column().map(Column::missingValues);
+    return DataSpec.ofColumns(samples.label(), features, ignored)
+        .withLabelGaps(gaps.map(MissingValues::listed).orElse(List.of()));
   }
 
   /**
@@ -145,7 +137,7 @@ public final class TableReview {
    * quicker.
    */
   public static List<String> usedColumns(TableSamples samples, Dataset labelled) {
-    TableReview review = new TableReview(samples, labelled, labelled.grouping(), new Notes());
+    TableReview review = new TableReview(samples, labelled, new Notes());
     review.review(_ -> {});
     return Stream.concat(
             review.names.stream().filter(name -> !review.ignored.contains(name)),
@@ -247,12 +239,14 @@ public final class TableReview {
 
   /** How many people have each word of a column. If no column names people, it counts rows. */
   private Map<String, Integer> countPeople(Column column) {
-    if (people.column().isEmpty() || !column.hasWords()) {
+    if (labelled.personColumn().isEmpty() || !column.hasWords()) {
       return column.counts();
     }
     Map<String, Integer> counts =
         RareValueSuppression.countPeople(
-            samples.starts().length, i -> column.text(samples.lastRow(i)), people::person);
+            samples.starts().length,
+            i -> column.text(samples.lastRow(i)),
+            labelled.grouping()::person);
     counts.remove("");
     return counts;
   }
