@@ -42,19 +42,7 @@ public final class RoundedModel {
     }
     // The weights that a compact file leaves out must not set a scale.
     CompactModel.useful(model.architecture().stack(), model.mask(), exact);
-    return new TrainedModel(
-        model.run(),
-        model.round(),
-        model.maskVersion(),
-        model.architecture(),
-        model.loss(),
-        model.data(),
-        model.mask(),
-        round(exact, model.layout(), precision),
-        model.privacy(),
-        model.offsets(),
-        model.blend().map(blend -> of(blend, model.architecture(), precision)),
-        precision);
+    return model.rounded(round(exact, model.layout(), precision), precision);
   }
 
   /** Rounds the partner's own network. Its trees stay exact. */

@@ -99,19 +99,37 @@ public record TrainedModel(
 
   /** Returns this model with another network, such as a compact one. */
   public TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
+    return copy(other, data, otherMask, otherParameters, privacy, blend, precision);
+  }
+
+  /** Returns a model from the same round of the same run, with the same loss and offsets. */
+  private TrainedModel copy(
+      Architecture architecture,
+      DataSpec data,
+      Mask mask,
+      float[] parameters,
+      String privacy,
+      Optional<Blend> blend,
+      Precision precision) {
     return new TrainedModel(
         run,
         round,
         maskVersion,
-        other,
+        architecture,
         loss,
         data,
-        otherMask,
-        otherParameters,
+        mask,
+        parameters,
         privacy,
         offsets,
         blend,
         precision);
+  }
+
+  /** Returns this model with parameters that are rounded to a precision. Its blend follows. */
+  TrainedModel rounded(float[] rounded, Precision to) {
+    Optional<Blend> members = blend.map(exact -> RoundedModel.of(exact, architecture, to));
+    return copy(architecture, data, mask, rounded, privacy, members, to);
   }
 
   /** Computes the model, for batches of so many samples. */
@@ -145,19 +163,7 @@ public record TrainedModel(
     String warning =
         "This model is adapted to one partner's data. It can reveal these data, and the run's"
             + " proof does not cover it.";
-    return new TrainedModel(
-        run,
-        round,
-        maskVersion,
-        architecture,
-        loss,
-        data,
-        mask,
-        own,
-        warning,
-        offsets,
-        Optional.empty(),
-        precision);
+    return copy(architecture, data, mask, own, warning, Optional.empty(), precision);
   }
 
   /** Returns the model in a blend with a partner's own ones, which get its precision. */
@@ -165,19 +171,8 @@ public record TrainedModel(
     String warning =
         "This model is blended with models of one partner's rows. Noise does not protect these rows:"
             + " the file can reveal them, and the run's proof covers only the common model in it.";
-    return new TrainedModel(
-        run,
-        round,
-        maskVersion,
-        architecture,
-        loss,
-        data,
-        mask,
-        parameters,
-        warning,
-        offsets,
-        Optional.of(RoundedModel.of(members, architecture, precision)),
-        precision);
+    Blend rounded = RoundedModel.of(members, architecture, precision);
+    return copy(architecture, data, mask, parameters, warning, Optional.of(rounded), precision);
   }
 
   public ParameterLayout layout() {
@@ -223,18 +218,7 @@ public record TrainedModel(
         }
       }
     }
-    return new TrainedModel(
-        run,
-        round,
-        maskVersion,
-        architecture,
-        loss,
-        data.predicting(other),
-        mask,
-        scaled,
-        privacy,
-        offsets,
-        Optional.empty(),
-        precision);
+    return copy(
+        architecture, data.predicting(other), mask, scaled, privacy, Optional.empty(), precision);
   }
 }
