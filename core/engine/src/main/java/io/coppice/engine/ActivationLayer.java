@@ -14,8 +14,6 @@ final class ActivationLayer extends Layer {
 
   @Override
   void forward(boolean training) {
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     for (int c = 0; c < in.shape().channels(); c++) {
       for (int y = 0; y < in.shape().height(); y++) {
         int p = in.row(c, y);
@@ -31,10 +29,6 @@ final class ActivationLayer extends Layer {
   @Override
   void backward(TrainingStep step) {
     FeatureMaps to = inGradient();
-    if (to == null) {
-      return;
-    }
-    FeatureMaps in = in();
     FeatureMaps by = outGradient();
     for (int c = 0; c < in.shape().channels(); c++) {
       for (int y = 0; y < in.shape().height(); y++) {

@@ -23,9 +23,9 @@ final class AveragePoolLayer extends Layer {
   }
 
   private void visit(Visitor visitor) {
-    for (int c = 0; c < out().shape().channels(); c++) {
-      for (int y = 0; y < out().shape().height(); y++) {
-        for (int x = 0; x < out().shape().width(); x++) {
+    for (int c = 0; c < out.shape().channels(); c++) {
+      for (int y = 0; y < out.shape().height(); y++) {
+        for (int x = 0; x < out.shape().width(); x++) {
           visit(visitor, c, y, x);
         }
       }
@@ -34,9 +34,9 @@ final class AveragePoolLayer extends Layer {
 
   private void visit(Visitor visitor, int c, int y, int x) {
     int top = spec.rows().first(y);
-    int bottom = spec.rows().end(y, in().shape().height());
+    int bottom = spec.rows().end(y, in.shape().height());
     int left = spec.columns().first(x);
-    int right = spec.columns().end(x, in().shape().width());
+    int right = spec.columns().end(x, in.shape().width());
     int rowStep = spec.rows().dilation();
     int columnStep = spec.columns().dilation();
     int pixels =
@@ -52,8 +52,6 @@ final class AveragePoolLayer extends Layer {
 
   @Override
   void forward(boolean training) {
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     int batch = in.batch();
     Arrays.fill(out.values(), 0f);
     visit(
@@ -69,9 +67,6 @@ final class AveragePoolLayer extends Layer {
   @Override
   void backward(TrainingStep step) {
     FeatureMaps to = inGradient();
-    if (to == null) {
-      return;
-    }
     FeatureMaps by = outGradient();
     int batch = to.batch();
     Arrays.fill(to.values(), 0f);

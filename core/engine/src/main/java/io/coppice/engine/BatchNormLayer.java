@@ -9,7 +9,7 @@ import java.util.function.DoubleUnaryOperator;
 final class BatchNormLayer extends NormLayer {
 
   private final LayerSpec.BatchNorm spec;
-  private final int channels = in().shape().channels();
+  private final int channels = in.shape().channels();
   private final float[] scale = tensor(0);
   private final float[] bias = tensor(1);
   private final float[] runningMean = tensor(2);
@@ -30,7 +30,7 @@ final class BatchNormLayer extends NormLayer {
 
   /** Values of a channel in a batch. */
   private int count() {
-    return in().samples() * in().shape().positions();
+    return in.samples() * in.shape().positions();
   }
 
   @Override
@@ -60,7 +60,6 @@ final class BatchNormLayer extends NormLayer {
   }
 
   private double mean(int c, DoubleUnaryOperator of) {
-    FeatureMaps in = in();
     double sum = 0;
     for (int y = 0; y < in.shape().height(); y++) {
       for (int x = 0; x < in.shape().width(); x++) {
@@ -74,8 +73,6 @@ final class BatchNormLayer extends NormLayer {
   }
 
   private void normalise(int c) {
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     float factor = scale[c] * inverseDeviation[c];
     float shift = bias[c] - mean[c] * factor;
     for (int y = 0; y < in.shape().height(); y++) {
@@ -89,7 +86,6 @@ final class BatchNormLayer extends NormLayer {
 
   @Override
   void backward(TrainingStep step) {
-    FeatureMaps in = in();
     FeatureMaps by = outGradient();
     for (int c = 0; c < channels; c++) {
       double sum = 0;
@@ -113,7 +109,6 @@ final class BatchNormLayer extends NormLayer {
   }
 
   private void inputGradient(int c, float meanGradient, float meanProduct) {
-    FeatureMaps in = in();
     FeatureMaps by = outGradient();
     FeatureMaps to = inGradient();
     float factor = scale[c] * inverseDeviation[c];

@@ -38,7 +38,7 @@ abstract class BranchingLayer extends Layer {
   }
 
   private FeatureMaps newInputGradient() {
-    return Form.of(in()).create(in().shape(), in().samples());
+    return Form.of(in).create(in.shape(), in.samples());
   }
 
   @Override

@@ -77,7 +77,7 @@ record ChainBuilder(
       Optional<Form> wanted = wantedForm(spec);
       if (wanted.isPresent() && !wanted.get().isServedBy(current)) {
         chain.add(new CopyLayer(current, wanted.get().create(current.shape(), samples)));
-        current = chain.getLast().out();
+        current = chain.getLast().out;
       }
       if (spec instanceof LayerSpec.Flatten) {
         current = current.flattened();

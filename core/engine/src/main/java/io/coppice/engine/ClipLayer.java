@@ -19,8 +19,6 @@ final class ClipLayer extends Layer {
   @Override
   void forward(boolean training) {
     Kernels now = kernels.get();
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     if (in.isTight() && out.isTight()) {
       now.clip(in.rows(0), out.rows(0), 1, in.size(), low, high);
       return;
@@ -34,10 +32,6 @@ final class ClipLayer extends Layer {
   void backward(TrainingStep step) {
     Kernels now = kernels.get();
     FeatureMaps to = inGradient();
-    if (to == null) {
-      return;
-    }
-    FeatureMaps out = out();
     FeatureMaps by = outGradient();
     if (to.isTight() && out.isTight() && by.isTight()) {
       now.clipGradient(out.values(), 0, by.values(), 0, to.values(), 0, out.size(), low, high);

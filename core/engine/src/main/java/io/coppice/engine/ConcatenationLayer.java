@@ -19,7 +19,7 @@ final class ConcatenationLayer extends BranchingLayer {
   @Override
   void join() {
     for (int i = 0; i < firstChannels.length; i++) {
-      out().copyChannels(result(i), 0, firstChannels[i], result(i).shape().channels());
+      out.copyChannels(result(i), 0, firstChannels[i], result(i).shape().channels());
     }
   }
 

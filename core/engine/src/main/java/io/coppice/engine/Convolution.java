@@ -68,8 +68,8 @@ final class Convolution implements WeightComputation {
 
     this.layer = layer;
     this.window = window;
-    FeatureMaps in = layer.in();
-    FeatureMaps out = layer.out();
+    FeatureMaps in = layer.in;
+    FeatureMaps out = layer.out;
     boolean strided = window.strided();
     this.phases = strided ? new Phases(in, window.rows(), window.columns()) : null;
     this.phaseGradients =
@@ -97,11 +97,6 @@ final class Convolution implements WeightComputation {
     }
     PatchGradients patches = new PatchGradients(layer, window);
     return new AllWeightGradients(patches.size(), patches::compute, patches::index);
-  }
-
-  @Override
-  public boolean isSparse() {
-    return denseOffsets == null;
   }
 
   @Override
@@ -147,7 +142,7 @@ final class Convolution implements WeightComputation {
     int row = window.row(weight);
     int column = window.column(weight);
     int channel = window.input(weight);
-    FeatureMaps in = layer.in();
+    FeatureMaps in = layer.in;
     if (phases == null) {
       return channel * in.planePitch()
           + (row - window.rows().before()) * in.rowPitch()
@@ -157,11 +152,11 @@ final class Convolution implements WeightComputation {
   }
 
   private int inputOrigin() {
-    return phases == null ? layer.in().row(0, 0) : 0;
+    return phases == null ? layer.in.row(0, 0) : 0;
   }
 
   private float[] inputValues() {
-    return phases == null ? layer.in().values() : phases.values();
+    return phases == null ? layer.in.values() : phases.values();
   }
 
   /**
@@ -241,12 +236,12 @@ final class Convolution implements WeightComputation {
   @Override
   public void forward(float[] bias) {
     if (phases != null) {
-      phases.split(layer.in());
+      phases.split(layer.in);
     }
     Kernels now = layer.kernels();
-    float[] out = layer.out().values();
-    int origin = layer.out().row(0, 0);
-    if (isSparse()) {
+    float[] out = layer.out.values();
+    int origin = layer.out.row(0, 0);
+    if (denseOffsets == null) {
       now.correlate(taps, bias, inputValues(), inputOrigin(), out, origin, forward);
     } else {
       now.correlateAll(

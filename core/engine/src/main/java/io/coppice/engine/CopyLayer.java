@@ -9,13 +9,11 @@ final class CopyLayer extends Layer {
 
   @Override
   void forward(boolean training) {
-    out().copyFrom(in());
+    out.copyFrom(in);
   }
 
   @Override
   void backward(TrainingStep step) {
-    if (inGradient() != null) {
-      inGradient().copyFrom(outGradient());
-    }
+    inGradient().copyFrom(outGradient());
   }
 }

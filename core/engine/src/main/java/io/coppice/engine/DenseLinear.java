@@ -71,9 +71,9 @@ final class DenseLinear implements WeightComputation {
 
     this.layer = layer;
     this.allGradients = allGradients;
-    this.rows = layer.out().shape().channels();
-    this.columns = layer.in().shape().channels();
-    this.batch = layer.in().batch();
+    this.rows = layer.out.shape().channels();
+    this.columns = layer.in.shape().channels();
+    this.batch = layer.in.batch();
     this.pitch = Kernels.withSlack(columns);
     this.weights = new float[Math.multiplyExact(rows, pitch)];
     this.columnStarts = IntStream.range(0, columns).map(column -> column * batch).toArray();
@@ -84,11 +84,6 @@ final class DenseLinear implements WeightComputation {
     this.xGradient = layer.inGradient() == null ? null : new float[batch * pitch];
     boolean isNative = allGradients == null && HAS_ND4J && weights.length >= MIN_NATIVE_WEIGHTS;
     this.product = isNative ? new NativeProduct(rows, pitch, batch) : null;
-  }
-
-  @Override
-  public boolean isSparse() {
-    return false;
   }
 
   @Override
@@ -144,7 +139,7 @@ final class DenseLinear implements WeightComputation {
 
   @Override
   public void forward(float[] bias) {
-    float[] in = layer.in().values();
+    float[] in = layer.in.values();
     Rows sums = new Rows(y, 0, product == null ? Kernels.withSlack(batch) : batch);
     if (product == null) {
       Arrays.fill(y, 0f);
@@ -153,7 +148,7 @@ final class DenseLinear implements WeightComputation {
     } else {
       product.compute(in, columns * batch, y);
     }
-    float[] out = layer.out().values();
+    float[] out = layer.out.values();
     for (int row = 0; row < rows; row++) {
       for (int n = 0; n < batch; n++) {
         out[row * batch + n] = y[row * sums.pitch() + n] + bias[row];
@@ -164,7 +159,7 @@ final class DenseLinear implements WeightComputation {
   @Override
   public void backward(TrainingStep step) {
     if (step.collect() != Collect.NOTHING) {
-      allGradients.record(layer.in(), layer.outGradient());
+      allGradients.record(layer.in, layer.outGradient());
     }
     if (step.collect() == Collect.ACTIVE_SQUARES) {
       if (squares == null) {
@@ -172,8 +167,8 @@ final class DenseLinear implements WeightComputation {
       }
       allGradients.addTo(new GradientTarget(squares, true, 1), 0);
     }
-    int samples = layer.in().samples();
-    layer.in().exportSamples(x, pitch);
+    int samples = layer.in.samples();
+    layer.in.exportSamples(x, pitch);
     for (int i = 0; i < x.length; i++) {
       x[i] *= -step.learningRate();
     }

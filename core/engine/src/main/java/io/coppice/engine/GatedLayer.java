@@ -14,7 +14,7 @@ final class GatedLayer extends BranchingLayer {
 
   @Override
   void join() {
-    multiply(result(VALUES), out());
+    multiply(result(VALUES), out);
   }
 
   @Override
@@ -55,8 +55,6 @@ final class GatedLayer extends BranchingLayer {
 
   /** Index of the factor of a value. */
   private int factor(int value) {
-    return result(FACTORS).shape().equals(out().shape())
-        ? value
-        : value / out().shape().positions();
+    return result(FACTORS).shape().equals(out.shape()) ? value : value / out.shape().positions();
   }
 }

@@ -42,11 +42,11 @@ final class InputGradient {
     this.kernelPitch = Kernels.withSlack(rowLength);
     this.weights =
         new float[Math.multiplyExact(window.outputs() * window.rows().size(), kernelPitch)];
-    this.rowPitch = window.columns().padded(layer.in().shape().width()) * inputs;
-    this.samplePitch = window.rows().padded(layer.in().shape().height()) * rowPitch;
+    this.rowPitch = window.columns().padded(layer.in.shape().width()) * inputs;
+    this.samplePitch = window.rows().padded(layer.in.shape().height()) * rowPitch;
     this.sums =
-        new float[Math.multiplyExact(layer.in().samples(), samplePitch) + Kernels.withSlack(1)];
-    this.counts = new int[layer.out().shape().width() * layer.in().samples()];
+        new float[Math.multiplyExact(layer.in.samples(), samplePitch) + Kernels.withSlack(1)];
+    this.counts = new int[layer.out.shape().width() * layer.in.samples()];
     this.starts = new int[counts.length * window.outputs()];
     this.gradients = new float[starts.length];
   }
@@ -59,7 +59,7 @@ final class InputGradient {
   void compute(float[] values) {
     layOut(values);
     Arrays.fill(sums, 0f);
-    for (int y = 0; y < layer.out().shape().height(); y++) {
+    for (int y = 0; y < layer.out.shape().height(); y++) {
       collect(y);
       add(y);
     }
@@ -84,7 +84,7 @@ final class InputGradient {
   /** Lists the non-zero gradients of a row, pixel by pixel and sample by sample. */
   private void collect(int y) {
     FeatureMaps by = layer.outGradient();
-    int samples = layer.in().samples();
+    int samples = layer.in.samples();
     int outputs = window.outputs();
     Arrays.fill(counts, 0);
     for (int output = 0; output < outputs; output++) {
@@ -104,7 +104,7 @@ final class InputGradient {
 
   private void add(int y) {
     Kernels now = layer.kernels();
-    int samples = layer.in().samples();
+    int samples = layer.in.samples();
     int patchPitch = window.columns().stride() * window.inputs();
     for (int pixel = 0; pixel < counts.length; pixel++) {
       int from = pixel * window.outputs();

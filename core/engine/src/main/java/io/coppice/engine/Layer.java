@@ -7,22 +7,14 @@ import java.util.Optional;
 /** A layer of a {@link Network}, bound to the feature maps that it reads and writes. */
 abstract class Layer implements AutoCloseable {
 
-  private final FeatureMaps in;
-  private final FeatureMaps out;
+  final FeatureMaps in;
+  final FeatureMaps out;
   private FeatureMaps outGradient;
   private FeatureMaps inGradient;
 
   Layer(FeatureMaps in, FeatureMaps out) {
     this.in = in;
     this.out = out;
-  }
-
-  final FeatureMaps in() {
-    return in;
-  }
-
-  final FeatureMaps out() {
-    return out;
   }
 
   /** The output gradient. */
@@ -57,7 +49,10 @@ abstract class Layer implements AutoCloseable {
    */
   abstract void forward(boolean training);
 
-  /** Computes the input gradient, if it is needed, and does the step. */
+  /**
+   * Computes the input gradient, if it is needed, and does the step. A layer that does not learn is
+   * only called if it has an {@link #inGradient}.
+   */
   abstract void backward(TrainingStep step);
 
   /** Takes the parameters of a model. Until the next call only steps of SGD change them. */

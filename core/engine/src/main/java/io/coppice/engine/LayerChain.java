@@ -12,6 +12,9 @@ final class LayerChain {
   private FeatureMaps inGradient;
   private FeatureMaps outGradient;
 
+  /** The backward pass ends at this layer, because earlier ones need no gradient. */
+  private int firstWithGradient;
+
   /**
    * @param out what the last layer writes, or the same values flattened
    */
@@ -52,8 +55,11 @@ final class LayerChain {
     for (int i = 0; i < layers.size(); i++) {
       Layer layer = layers.get(i);
       FeatureMaps by = maps[i];
-      layer.connect(by, needed ? to.shapedAs(layer.in()) : null);
+      layer.connect(by, needed ? to.shapedAs(layer.in) : null);
       needed = needed || learns(layer);
+      if (!needed) {
+        firstWithGradient = i + 1;
+      }
       to = by;
     }
     // An empty chain passes the gradient on.
@@ -68,11 +74,11 @@ final class LayerChain {
     FeatureMaps[] maps = new FeatureMaps[layers.size()];
     for (int i = maps.length - 1; i >= 0; i--) {
       Layer layer = layers.get(i);
-      Form form = layer.gradientForm(Form.of(layer.out()));
+      Form form = layer.gradientForm(Form.of(layer.out));
       if (i + 1 < maps.length && layers.get(i + 1) instanceof ConvolutionLayer) {
         form = form.inStepWith(maps[i + 1]);
       }
-      maps[i] = form.create(layer.out().shape(), layer.out().samples());
+      maps[i] = form.create(layer.out.shape(), layer.out.samples());
     }
     return maps;
   }
@@ -100,7 +106,7 @@ final class LayerChain {
   }
 
   void backward(TrainingStep step) {
-    for (int i = layers.size() - 1; i >= 0; i--) {
+    for (int i = layers.size() - 1; i >= firstWithGradient; i--) {
       layers.get(i).backward(step);
     }
   }

@@ -38,10 +38,10 @@ final class LinearGradients {
 
   LinearGradients(WeightedLayer layer) {
     this.layer = layer;
-    this.rows = layer.out().shape().channels();
-    this.columns = layer.in().shape().channels();
-    this.samples = layer.in().samples();
-    this.batch = layer.in().batch();
+    this.rows = layer.out.shape().channels();
+    this.columns = layer.in.shape().channels();
+    this.samples = layer.in.samples();
+    this.batch = layer.in.batch();
   }
 
   /**

@@ -21,7 +21,7 @@ final class LinearLayer extends WeightedLayer {
 
   @Override
   boolean isSparse(boolean preferred) {
-    return in().shape().channels() <= SparseMatrix.MAX_COLUMNS && preferred;
+    return in.shape().channels() <= SparseMatrix.MAX_COLUMNS && preferred;
   }
 
   @Override

@@ -21,8 +21,6 @@ final class MaxPool2Layer extends Layer {
   @Override
   void forward(boolean training) {
     Kernels now = kernels.get();
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     for (int c = 0; c < out.shape().channels(); c++) {
       for (int y = 0; y < out.shape().height(); y++) {
         now.maxPool2(
@@ -43,11 +41,6 @@ final class MaxPool2Layer extends Layer {
   void backward(TrainingStep step) {
     Kernels now = kernels.get();
     FeatureMaps to = inGradient();
-    if (to == null) {
-      return;
-    }
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     FeatureMaps by = outGradient();
     for (int c = 0; c < out.shape().channels(); c++) {
       for (int y = 0; y < out.shape().height(); y++) {

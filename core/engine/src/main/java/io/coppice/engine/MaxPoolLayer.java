@@ -19,8 +19,6 @@ final class MaxPoolLayer extends Layer {
 
   @Override
   void forward(boolean training) {
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     int batch = out.batch();
     int next = 0;
     for (int c = 0; c < out.shape().channels(); c++) {
@@ -38,7 +36,6 @@ final class MaxPoolLayer extends Layer {
 
   /** The first of a window's largest values, for every sample. */
   private void pool(int c, int y, int x, int next) {
-    FeatureMaps in = in();
     int batch = in.batch();
     float[] values = in.values();
     int top = spec.rows().first(y);
@@ -63,10 +60,6 @@ final class MaxPoolLayer extends Layer {
   @Override
   void backward(TrainingStep step) {
     FeatureMaps to = inGradient();
-    if (to == null) {
-      return;
-    }
-    FeatureMaps in = in();
     FeatureMaps by = outGradient();
     Arrays.fill(to.values(), 0f);
     int batch = by.batch();

@@ -166,7 +166,7 @@ public final class Network implements AutoCloseable {
   }
 
   private float[] input(Layer layer) {
-    FeatureMaps maps = layer.in();
+    FeatureMaps maps = layer.in;
     float[] values = new float[batch * maps.shape().size()];
     maps.exportSamples(values);
     return values;

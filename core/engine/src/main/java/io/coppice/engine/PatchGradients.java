@@ -46,12 +46,12 @@ final class PatchGradients {
 
     this.layer = layer;
     this.window = window;
-    FeatureMaps in = layer.in();
+    FeatureMaps in = layer.in;
     this.rowPitch = window.columns().padded(in.shape().width()) * channels();
     this.samplePitch = window.rows().padded(in.shape().height()) * rowPitch;
     this.patches = new float[Math.multiplyExact(in.samples(), samplePitch) + Kernels.SLACK];
     this.gradientPitch = Kernels.withSlack(window.columns().size() * channels());
-    int pixels = layer.out().shape().positions();
+    int pixels = layer.out.shape().positions();
     this.samplesAGroup = Math.clamp(PIXELS_A_GROUP / pixels, 1, in.samples());
     this.groups = Math.ceilDiv(in.samples(), samplesAGroup);
     this.listSize = samplesAGroup * pixels;
@@ -66,7 +66,7 @@ final class PatchGradients {
   }
 
   private int channels() {
-    return layer.in().shape().channels();
+    return layer.in.shape().channels();
   }
 
   /**
@@ -89,7 +89,7 @@ final class PatchGradients {
   }
 
   private void layOut() {
-    FeatureMaps in = layer.in();
+    FeatureMaps in = layer.in;
     int channels = channels();
     int batch = in.batch();
     int top = window.rows().before();
@@ -113,7 +113,7 @@ final class PatchGradients {
       int list = group * OUTPUTS_A_BLOCK + inBlock;
       int start = list * listSize;
       int end = start;
-      int behind = Math.min((group + 1) * samplesAGroup, layer.in().samples());
+      int behind = Math.min((group + 1) * samplesAGroup, layer.in.samples());
       for (int n = group * samplesAGroup; n < behind; n++) {
         end = collect(output, n, end);
       }

@@ -19,16 +19,13 @@ final class RearrangementLayer extends Layer {
   void forward(boolean training) {
     for (int i = 0; i < sources.length; i++) {
       if (sources[i] >= 0) {
-        move(in(), sources[i], out(), i);
+        move(in, sources[i], out, i);
       }
     }
   }
 
   @Override
   void backward(TrainingStep step) {
-    if (inGradient() == null) {
-      return;
-    }
     inGradient().clear();
     for (int i = 0; i < sources.length; i++) {
       if (sources[i] >= 0) {

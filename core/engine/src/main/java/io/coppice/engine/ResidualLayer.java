@@ -11,8 +11,8 @@ final class ResidualLayer extends BranchingLayer {
 
   @Override
   void join() {
-    out().copyFrom(result(0));
-    out().add(result(1));
+    out.copyFrom(result(0));
+    out.add(result(1));
   }
 
   @Override

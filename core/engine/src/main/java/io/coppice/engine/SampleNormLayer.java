@@ -46,17 +46,15 @@ final class SampleNormLayer extends NormLayer {
 
   /** Index of the first sample's statistics for a value. */
   private int group(int value) {
-    return value / groupSize() * in().batch();
+    return value / groupSize() * in.batch();
   }
 
   private int groupSize() {
-    return in().shape().size() / groups;
+    return in.shape().size() / groups;
   }
 
   @Override
   void forward(boolean training) {
-    FeatureMaps in = in();
-    FeatureMaps out = out();
     observe();
     for (int i = 0; i < in.shape().size(); i++) {
       int p = in.place(i);
@@ -69,7 +67,6 @@ final class SampleNormLayer extends NormLayer {
   }
 
   private void observe() {
-    FeatureMaps in = in();
     int samples = in.samples();
     Arrays.fill(mean, 0);
     for (int i = 0; i < in.shape().size(); i++) {
@@ -98,8 +95,7 @@ final class SampleNormLayer extends NormLayer {
    * @param group of the value, as {@link #group} has it
    */
   private double normal(int place, int group, int sample) {
-    return (in().values()[place + sample] - mean[group + sample])
-        * inverseDeviation[group + sample];
+    return (in.values()[place + sample] - mean[group + sample]) * inverseDeviation[group + sample];
   }
 
   @Override
@@ -112,10 +108,10 @@ final class SampleNormLayer extends NormLayer {
       double sum = 0;
       double product = 0;
       for (int i = parameter * sharing; i < (parameter + 1) * sharing; i++) {
-        int p = in().place(i);
+        int p = in.place(i);
         int b = by.place(i);
         int g = group(i);
-        for (int n = 0; n < in().samples(); n++) {
+        for (int n = 0; n < in.samples(); n++) {
           double gradient = by.values()[b + n];
           sum += gradient;
           product += gradient * normal(p, g, n);
@@ -129,11 +125,11 @@ final class SampleNormLayer extends NormLayer {
   private void inputGradient() {
     FeatureMaps by = outGradient();
     FeatureMaps to = inGradient();
-    int samples = in().samples();
+    int samples = in.samples();
     Arrays.fill(meanGradient, 0);
     Arrays.fill(meanProduct, 0);
-    for (int i = 0; i < in().shape().size(); i++) {
-      int p = in().place(i);
+    for (int i = 0; i < in.shape().size(); i++) {
+      int p = in.place(i);
       int b = by.place(i);
       int g = group(i);
       for (int n = 0; n < samples; n++) {
@@ -142,8 +138,8 @@ final class SampleNormLayer extends NormLayer {
         meanProduct[g + n] += gradient * normal(p, g, n);
       }
     }
-    for (int i = 0; i < in().shape().size(); i++) {
-      int p = in().place(i);
+    for (int i = 0; i < in.shape().size(); i++) {
+      int p = in.place(i);
       int b = by.place(i);
       int q = to.place(i);
       int g = group(i);

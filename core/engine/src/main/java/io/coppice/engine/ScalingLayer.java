@@ -14,14 +14,12 @@ final class ScalingLayer extends Layer {
 
   @Override
   void forward(boolean training) {
-    scale(in(), out(), 1);
+    scale(in, out, 1);
   }
 
   @Override
   void backward(TrainingStep step) {
-    if (inGradient() != null) {
-      scale(outGradient(), inGradient(), 0);
-    }
+    scale(outGradient(), inGradient(), 0);
   }
 
   private void scale(FeatureMaps from, FeatureMaps to, int shifts) {

@@ -23,14 +23,9 @@ final class SparseLinear implements WeightComputation {
   SparseLinear(WeightedLayer layer, LinearGradients allGradients) {
 
     this.layer = layer;
-    this.rows = layer.out().shape().channels();
-    this.columns = layer.in().shape().channels();
+    this.rows = layer.out.shape().channels();
+    this.columns = layer.in.shape().channels();
     this.allGradients = allGradients;
-  }
-
-  @Override
-  public boolean isSparse() {
-    return true;
   }
 
   @Override
@@ -40,7 +35,7 @@ final class SparseLinear implements WeightComputation {
     matrix =
         allGradients == null
             ? SparseMatrix.inOneBlock(rows, columns, all)
-            : SparseMatrix.inBlocks(rows, columns, all, layer.in().batch());
+            : SparseMatrix.inBlocks(rows, columns, all, layer.in.batch());
   }
 
   @Override
@@ -67,14 +62,14 @@ final class SparseLinear implements WeightComputation {
   @Override
   public void forward(float[] bias) {
     Kernels now = layer.kernels();
-    now.multiply(matrix, bias, layer.in().values(), layer.out().values(), layer.in().batch());
+    now.multiply(matrix, bias, layer.in.values(), layer.out.values(), layer.in.batch());
   }
 
   @Override
   public void backward(TrainingStep step) {
     Kernels now = layer.kernels();
     if (step.collect() == Collect.GRADIENTS) {
-      allGradients.record(layer.in(), layer.outGradient());
+      allGradients.record(layer.in, layer.outGradient());
     }
     float[] inGradient = null;
     if (layer.inGradient() != null) {
@@ -83,10 +78,10 @@ final class SparseLinear implements WeightComputation {
     }
     now.backward(
         matrix,
-        layer.in().values(),
+        layer.in.values(),
         layer.outGradient().values(),
         inGradient,
-        layer.in().batch(),
+        layer.in.batch(),
         step.learningRate(),
         step.collect() == Collect.ACTIVE_SQUARES ? squares.sums(matrix.values().length) : null);
   }

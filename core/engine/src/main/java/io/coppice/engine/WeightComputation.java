@@ -6,9 +6,6 @@ import java.util.BitSet;
 /** One way to compute with a layer's weight. Arrays of parameters are in layout order. */
 interface WeightComputation extends AutoCloseable {
 
-  /** Whether the time grows with the number of active weights. */
-  boolean isSparse();
-
   /**
    * Sets which weights are active.
    *

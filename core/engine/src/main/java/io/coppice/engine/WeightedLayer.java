@@ -29,6 +29,9 @@ abstract class WeightedLayer extends Layer {
   private Mask mask;
   private WeightComputation computation;
 
+  /** Whether the computation's time grows with the number of active weights. */
+  private boolean computesSparsely;
+
   WeightedLayer(ChainBuilder builder, LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out) {
     super(in, out);
     this.builder = builder;
@@ -49,7 +52,7 @@ abstract class WeightedLayer extends Layer {
   @Override
   final Optional<Network.LayerChoice> choice(Mask of) {
     return weight.prunable()
-        ? Optional.of(new Network.LayerChoice(weight.layer(), density(of), computation.isSparse()))
+        ? Optional.of(new Network.LayerChoice(weight.layer(), density(of), computesSparsely))
         : Optional.empty();
   }
 
@@ -68,9 +71,10 @@ abstract class WeightedLayer extends Layer {
   final void load(float[] parameters, Mask wanted) {
     if (!wanted.equals(mask)) {
       boolean sparse = isSparse(builder.policy().isSparse(density(wanted)));
-      if (computation == null || computation.isSparse() != sparse) {
+      if (computation == null || computesSparsely != sparse) {
         close();
         computation = newComputation(sparse);
+        computesSparsely = sparse;
       }
       int layer = wanted.layout().prunable().indexOf(weight);
       computation.prune(layer < 0 ? null : wanted.bits(layer));
