@@ -41,7 +41,7 @@ final class Networks {
 
   /** Logistic regression, the simplest model to compare others with. */
   private static List<LayerSpec> logistic(Shape input, int classes) {
-    return List.of(new Flatten(), new Linear("fc1", classes, KaimingUniform.DEFAULT));
+    return fullyConnected(KaimingUniform.DEFAULT, classes);
   }
 
   /**
@@ -49,18 +49,11 @@ final class Networks {
    * the linear layers are scaled by their outputs.
    */
   private static List<LayerSpec> conv2(Shape input, int classes) {
-    KaimingUniform byOutputs = new KaimingUniform(0, Fan.OUT);
-    return List.of(
-        new Convolution("conv1", 32, 5, 2, KaimingUniform.DEFAULT),
-        new Relu(),
-        new MaxPool(2),
-        new Convolution("conv2", 64, 5, 2, KaimingUniform.DEFAULT),
-        new Relu(),
-        new MaxPool(2),
-        new Flatten(),
-        new Linear("fc1", 2048, byOutputs),
-        new Relu(),
-        new Linear("fc2", classes, byOutputs));
+    List<LayerSpec> layers = new ArrayList<>();
+    layers.addAll(pooled(new Convolution("conv1", 32, 5, 2, KaimingUniform.DEFAULT)));
+    layers.addAll(pooled(new Convolution("conv2", 64, 5, 2, KaimingUniform.DEFAULT)));
+    layers.addAll(fullyConnected(new KaimingUniform(0, Fan.OUT), 2048, classes));
+    return layers;
   }
 
   /** Conv-4 of the PruneFL experiments on CelebA. Max-pooling is its only activation. */
@@ -92,11 +85,7 @@ final class Networks {
       }
       layers.add(new MaxPool(2));
     }
-    KaimingUniform byInputs = new KaimingUniform(0, Fan.IN);
-    layers.add(new Flatten());
-    layers.add(new Linear("fc1", 512, byInputs));
-    layers.add(new Relu());
-    layers.add(new Linear("fc2", 512, byInputs));
+    layers.addAll(fullyConnected(new KaimingUniform(0, Fan.IN), 512, 512));
     layers.add(new Relu());
     layers.add(new Linear("fc3", classes, new KaimingUniform(1.5 * 1.5, Fan.OUT)));
     return layers;
@@ -150,19 +139,11 @@ final class Networks {
    */
   private static List<LayerSpec> lenet5(Shape input, int classes) {
     int padding = Math.min(input.height(), input.width()) < 32 ? 2 : 0;
-    return List.of(
-        new Convolution("conv1", 6, 5, padding, KaimingUniform.DEFAULT),
-        new Relu(),
-        new MaxPool(2),
-        new Convolution("conv2", 16, 5, 0, KaimingUniform.DEFAULT),
-        new Relu(),
-        new MaxPool(2),
-        new Flatten(),
-        new Linear("fc1", 120, KaimingUniform.DEFAULT),
-        new Relu(),
-        new Linear("fc2", 84, KaimingUniform.DEFAULT),
-        new Relu(),
-        new Linear("fc3", classes, KaimingUniform.DEFAULT));
+    List<LayerSpec> layers = new ArrayList<>();
+    layers.addAll(pooled(new Convolution("conv1", 6, 5, padding, KaimingUniform.DEFAULT)));
+    layers.addAll(pooled(new Convolution("conv2", 16, 5, 0, KaimingUniform.DEFAULT)));
+    layers.addAll(fullyConnected(KaimingUniform.DEFAULT, 120, 84, classes));
+    return layers;
   }
 
   /**
@@ -204,21 +185,21 @@ final class Networks {
 
   /** For tables under differential privacy, where each further weight gets its own noise. */
   private static List<LayerSpec> shallow(Shape input, int classes) {
-    return List.of(
-        new Flatten(),
-        new Linear("fc1", 32, KaimingUniform.DEFAULT),
-        new Relu(),
-        new Linear("fc2", classes, KaimingUniform.DEFAULT));
+    return fullyConnected(KaimingUniform.DEFAULT, 32, classes);
   }
 
   /** LeNet-300-100 (LeCun et al., 1998) with ReLU. */
   private static List<LayerSpec> mlp(Shape input, int classes) {
-    return List.of(
-        new Flatten(),
-        new Linear("fc1", 300, KaimingUniform.DEFAULT),
-        new Relu(),
-        new Linear("fc2", 100, KaimingUniform.DEFAULT),
-        new Relu(),
-        new Linear("fc3", classes, KaimingUniform.DEFAULT));
+    return fullyConnected(KaimingUniform.DEFAULT, 300, 100, classes);
+  }
+
+  /** Linear layers fc1, fc2 and so on, on the flattened input and with ReLUs between them. */
+  private static List<LayerSpec> fullyConnected(Initialisation weights, int... outputs) {
+    List<LayerSpec> layers = new ArrayList<>();
+    for (int i = 0; i < outputs.length; i++) {
+      layers.add(i == 0 ? new Flatten() : new Relu());
+      layers.add(new Linear("fc" + (i + 1), outputs[i], weights));
+    }
+    return layers;
   }
 }
