@@ -119,9 +119,14 @@ class NetworkTest {
                 new LayerSpec.Residual(
                     List.of(
                         new LayerSpec.DepthwiseConvolution(
-                            "dw", 3, 1, 1, true, KaimingUniform.DEFAULT)),
+                            "dw",
+                            new Axis(3, 1, 1),
+                            new Axis(3, 1, 1),
+                            true,
+                            KaimingUniform.DEFAULT)),
                     List.of()),
-                new LayerSpec.DepthwiseConvolution("dw2", 3, 2, 1, false, KaimingUniform.DEFAULT),
+                new LayerSpec.DepthwiseConvolution(
+                    "dw2", new Axis(3, 2, 1), new Axis(3, 2, 1), false, KaimingUniform.DEFAULT),
                 new LayerSpec.GlobalAveragePool(),
                 new LayerSpec.Flatten(),
                 new LayerSpec.Linear("fc", 4, KaimingUniform.DEFAULT)));
@@ -172,12 +177,14 @@ class NetworkTest {
             List.of(
                 convolution("a", 6, 1, 1, 0, true),
                 clip,
-                new LayerSpec.DepthwiseConvolution("b", 3, 1, 1, true, KaimingUniform.DEFAULT),
+                new LayerSpec.DepthwiseConvolution(
+                    "b", new Axis(3, 1, 1), new Axis(3, 1, 1), true, KaimingUniform.DEFAULT),
                 clip,
                 convolution("c", 5, 1, 1, 0, true),
                 new LayerSpec.Residual(List.of(convolution("d", 5, 1, 1, 0, true)), List.of()),
                 clip,
-                new LayerSpec.DepthwiseConvolution("e", 3, 2, 1, true, KaimingUniform.DEFAULT),
+                new LayerSpec.DepthwiseConvolution(
+                    "e", new Axis(3, 2, 1), new Axis(3, 2, 1), true, KaimingUniform.DEFAULT),
                 convolution("f", 4, 1, 1, 0, true),
                 convolution("g", 3, 1, 1, 0, true),
                 new LayerSpec.Flatten(),

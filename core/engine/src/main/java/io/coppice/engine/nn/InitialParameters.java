@@ -23,10 +23,7 @@ public final class InitialParameters {
    * @return one value per parameter, in layout order
    */
   public static float[] of(Architecture architecture, long seed) {
-    return of(architecture.stack(), seed);
-  }
-
-  static float[] of(LayerStack stack, long seed) {
+    LayerStack stack = architecture.stack();
     Map<String, LayerStack.Placed> layers =
         stack.parameterised().stream()
             .collect(Collectors.toMap(placed -> placed.layer().name(), Function.identity()));

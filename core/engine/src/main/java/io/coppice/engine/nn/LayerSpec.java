@@ -175,22 +175,6 @@ public sealed interface LayerSpec {
       String name, Axis rows, Axis columns, boolean bias, Initialisation initialisation)
       implements Weighted {
 
-    /** With square kernels, and the same stride and padding in both directions. */
-    public DepthwiseConvolution(
-        String name,
-        int kernel,
-        int stride,
-        int padding,
-        boolean bias,
-        Initialisation initialisation) {
-      this(
-          name,
-          new Axis(kernel, stride, padding),
-          new Axis(kernel, stride, padding),
-          bias,
-          initialisation);
-    }
-
     @Override
     public Shape output(Shape input) {
       return convolved(name, input, input.channels(), rows, columns);

@@ -39,7 +39,14 @@ class LayerStackTest {
     Shape input = new Shape(3, 7, 8);
     assertThat(new Convolution("c", 5, kernel, stride, padding, false, true, INIT).output(input))
         .isEqualTo(new Shape(5, height, width));
-    assertThat(new DepthwiseConvolution("d", kernel, stride, padding, false, INIT).output(input))
+    assertThat(
+            new DepthwiseConvolution(
+                    "d",
+                    new Axis(kernel, stride, padding),
+                    new Axis(kernel, stride, padding),
+                    false,
+                    INIT)
+                .output(input))
         .isEqualTo(new Shape(3, height, width));
     if (padding <= kernel / 2) {
       assertThat(new MaxPool(kernel, stride, padding).output(input))
@@ -64,7 +71,8 @@ class LayerStackTest {
                 new Convolution("stem", 4, 3, 1, INIT),
                 new Residual(
                     List.of(
-                        new DepthwiseConvolution("body.0", 3, 2, 1, true, INIT),
+                        new DepthwiseConvolution(
+                            "body.0", new Axis(3, 2, 1), new Axis(3, 2, 1), true, INIT),
                         new BatchNorm("body.1"),
                         new Relu(),
                         new Convolution("body.2", 6, 1, 1, 0, false, true, INIT)),
@@ -156,7 +164,8 @@ class LayerStackTest {
         .hasMessage(
             "windows need a size, stride and dilation of at least 1 pixel and a padding of at least"
                 + " 0, not 0, 1, 1 and 0");
-    assertThatThrownBy(() -> new DepthwiseConvolution("d", 3, 0, 0, true, INIT))
+    assertThatThrownBy(
+            () -> new DepthwiseConvolution("d", new Axis(3, 0, 0), new Axis(3, 0, 0), true, INIT))
         .hasMessageContaining("not 3, 0, 1 and 0");
     assertThatThrownBy(() -> new Convolution("c", 0, 1, 1, 0, true, true, INIT))
         .hasMessage("Layer c needs at least 1 output, not 0.");
@@ -166,7 +175,9 @@ class LayerStackTest {
     assertThatThrownBy(() -> new MaxPool(3).output(new Shape(1, 2, 5)))
         .hasMessage("there are no windows of 3 x 3 in 2 x 5 pixels to pool");
     assertThatThrownBy(
-            () -> new DepthwiseConvolution("d", 4, 1, 0, true, INIT).output(new Shape(1, 3, 5)))
+            () ->
+                new DepthwiseConvolution("d", new Axis(4, 1, 0), new Axis(4, 1, 0), true, INIT)
+                    .output(new Shape(1, 3, 5)))
         .hasMessage("layer d cannot convolve 3 x 5 pixels with a kernel of 4 x 4");
   }
 }

@@ -54,9 +54,12 @@ class ReferenceNetworkTest {
             convolution("x", 2, 1, 2, 0, false),
             convolution("x", 2, 2, 2, 1, false),
             convolution("x", 3, 5, 3, 2, true),
-            new DepthwiseConvolution("x", 3, 1, 1, true, KaimingUniform.DEFAULT),
-            new DepthwiseConvolution("x", 3, 2, 1, false, KaimingUniform.DEFAULT),
-            new DepthwiseConvolution("x", 2, 2, 0, false, KaimingUniform.DEFAULT),
+            new DepthwiseConvolution(
+                "x", new Axis(3, 1, 1), new Axis(3, 1, 1), true, KaimingUniform.DEFAULT),
+            new DepthwiseConvolution(
+                "x", new Axis(3, 2, 1), new Axis(3, 2, 1), false, KaimingUniform.DEFAULT),
+            new DepthwiseConvolution(
+                "x", new Axis(2, 2, 0), new Axis(2, 2, 0), false, KaimingUniform.DEFAULT),
             new Convolution("x", 2, ROWS, COLUMNS, true, true, KaimingUniform.DEFAULT),
             new DepthwiseConvolution("x", ROWS, COLUMNS, true, KaimingUniform.DEFAULT),
             new BatchNorm("x"),

@@ -37,7 +37,12 @@ public final class TestNetworks {
     for (int block = 1; block <= 4; block++) {
       String prefix = "block" + block + ".";
       layers.add(
-          new DepthwiseConvolution(prefix + "depthwise", 3, 1, 1, false, KaimingUniform.DEFAULT));
+          new DepthwiseConvolution(
+              prefix + "depthwise",
+              new Axis(3, 1, 1),
+              new Axis(3, 1, 1),
+              false,
+              KaimingUniform.DEFAULT));
       layers.add(new BatchNorm(prefix + "bn1"));
       layers.add(new Relu());
       layers.add(

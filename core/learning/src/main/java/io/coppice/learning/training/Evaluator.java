@@ -4,7 +4,6 @@ import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
@@ -28,18 +27,9 @@ public final class Evaluator implements AutoCloseable {
   private List<Double> offsets = List.of();
 
   public Evaluator(Architecture architecture, Loss loss) {
-    this(architecture, loss, MAX_SAMPLES);
-  }
-
-  /**
-   * @param samples of the data sets to evaluate, at least 1. Larger ones work, but are no faster
-   */
-  public Evaluator(Architecture architecture, Loss loss, int samples) {
     this.architecture = architecture;
-    LayerStack stack = architecture.stack();
-    int wanted = Math.ceilDiv(samples, SAMPLE_GROUP) * SAMPLE_GROUP;
-    this.batchSize = Math.min(wanted, batchSize(stack));
-    this.fitting = new FittingNetwork(architecture, loss, batchSize, KernelPolicy.DEFAULT, false);
+    this.batchSize = batchSize(architecture.stack());
+    this.fitting = new FittingNetwork(architecture, loss, batchSize, false);
   }
 
   /** Subtracts these {@link Loss#offsets} from the logits. */
@@ -70,7 +60,7 @@ public final class Evaluator implements AutoCloseable {
     fitting.load(model, mask, false);
     LabelledBatch batch = fitting.batch();
     int[] all = IntStream.range(0, data.size()).toArray();
-    MetricsCollector sheet = MetricsCollector.of(data, architecture.classes());
+    MetricsCollector sheet = MetricsCollector.of(data, all.length, architecture.classes());
     double lossSum = 0;
     for (int from = 0; from < all.length; from += batchSize) {
       batch.infer(data, all, from, Math.min(batchSize, all.length - from));

@@ -20,7 +20,6 @@ final class FittingNetwork implements AutoCloseable {
   private final Architecture architecture;
   private final Loss loss;
   private final int batchSize;
-  private final KernelPolicy policy;
   private final boolean training;
   private Mask mask;
 
@@ -34,15 +33,12 @@ final class FittingNetwork implements AutoCloseable {
   private LabelledBatch batch;
 
   /**
-   * @param policy which layers are sparse
    * @param training whether the network needs gradients
    */
-  FittingNetwork(
-      Architecture architecture, Loss loss, int batchSize, KernelPolicy policy, boolean training) {
+  FittingNetwork(Architecture architecture, Loss loss, int batchSize, boolean training) {
     this.architecture = architecture;
     this.loss = loss;
     this.batchSize = batchSize;
-    this.policy = policy;
     this.training = training;
     create(architecture.stack());
   }
@@ -50,8 +46,8 @@ final class FittingNetwork implements AutoCloseable {
   private void create(LayerStack stack) {
     network =
         training
-            ? Network.forTraining(stack, batchSize, policy)
-            : Network.forInference(stack, batchSize, policy);
+            ? Network.forTraining(stack, batchSize, KernelPolicy.DEFAULT)
+            : Network.forInference(stack, batchSize, KernelPolicy.DEFAULT);
     batch = new LabelledBatch(architecture, network, loss);
   }
 
@@ -67,7 +63,7 @@ final class FittingNetwork implements AutoCloseable {
         wanted.layout().equals(architecture.layout()), "The mask belongs to another model.");
     if (!wanted.equals(mask)) {
       // Sparse layers skip cut units by themselves.
-      fitting = CompactStack.of(architecture.stack(), wanted, policy.crossover());
+      fitting = CompactStack.of(architecture.stack(), wanted, KernelPolicy.DEFAULT.crossover());
       mask = wanted;
     }
     Optional<CompactStack> needed = whole ? Optional.empty() : fitting;

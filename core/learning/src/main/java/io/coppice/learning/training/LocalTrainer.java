@@ -7,7 +7,6 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Collect;
-import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.nn.Architecture;
@@ -33,23 +32,13 @@ public final class LocalTrainer {
   private final FittingNetwork fitting;
 
   /**
-   * A trainer with the usual kernels.
-   *
    * @param batchSize samples per step, at least 1
    */
   public LocalTrainer(Architecture architecture, Loss loss, int batchSize) {
-    this(architecture, loss, batchSize, KernelPolicy.DEFAULT);
-  }
-
-  /**
-   * @param batchSize samples per step, at least 1
-   * @param kernels which layers are sparse
-   */
-  public LocalTrainer(Architecture architecture, Loss loss, int batchSize, KernelPolicy kernels) {
     this.architecture = architecture;
     this.layout = architecture.layout();
     this.batchSize = batchSize;
-    this.fitting = new FittingNetwork(architecture, loss, batchSize, kernels, true);
+    this.fitting = new FittingNetwork(architecture, loss, batchSize, true);
   }
 
   /**

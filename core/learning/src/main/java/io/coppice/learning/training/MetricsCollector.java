@@ -19,11 +19,6 @@ interface MetricsCollector {
 
   Metrics metrics();
 
-  /** A sheet for a network with so many outputs. */
-  static MetricsCollector of(Dataset data, int outputs) {
-    return of(data, data.size(), outputs);
-  }
-
   /** Creates a collector for this many samples that are drawn from the data. */
   static MetricsCollector of(Dataset data, int samples, int outputs) {
     return data.target()

@@ -22,6 +22,7 @@ import io.coppice.data.source.Split;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.Initialisation;
 import io.coppice.engine.nn.KaimingUniform;
 import io.coppice.engine.nn.LayerSpec;
@@ -138,7 +139,9 @@ class OnnxFileTest {
                 new LayerSpec.MaxPool(2),
                 new LayerSpec.Residual(
                     List.of(new LayerSpec.Convolution("own", 2, 3, 1, usual), new LayerSpec.Relu()),
-                    List.of(new LayerSpec.DepthwiseConvolution("short", 3, 1, 1, true, usual))),
+                    List.of(
+                        new LayerSpec.DepthwiseConvolution(
+                            "short", new Axis(3, 1, 1), new Axis(3, 1, 1), true, usual))),
                 new LayerSpec.MaxPool(3, 2, 1),
                 new LayerSpec.GlobalAveragePool(),
                 new LayerSpec.Linear("fc", 6, usual),

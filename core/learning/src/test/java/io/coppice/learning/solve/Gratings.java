@@ -4,6 +4,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Initialisation;
 import io.coppice.engine.nn.KaimingNormal;
@@ -36,7 +37,8 @@ public final class Gratings {
             relu,
             new LayerSpec.Convolution("mix", 64, 1, 0, random),
             relu,
-            new LayerSpec.DepthwiseConvolution("spread", 3, 2, 1, true, random),
+            new LayerSpec.DepthwiseConvolution(
+                "spread", new Axis(3, 2, 1), new Axis(3, 2, 1), true, random),
             relu,
             new LayerSpec.Convolution("features", 160, 1, 0, random),
             relu,
