@@ -14,8 +14,13 @@ import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Scores models on the same samples, and says how certain their differences are. */
-public final class Scores {
+/**
+ * Scores models on the same samples, and says how certain their differences are.
+ *
+ * @param samples as inputs of the network
+ * @param offsets the {@link Loss#offsets} of all models to score
+ */
+public record Scores(Dataset samples, Architecture network, Loss loss, List<Double> offsets) {
 
   private static final int RESAMPLES = 400;
 
@@ -26,22 +31,6 @@ public final class Scores {
 
   /** A confidence interval of 95 %. */
   public record Interval(double low, double high) {}
-
-  private final Dataset samples;
-  private final Architecture network;
-  private final Loss loss;
-  private final List<Double> offsets;
-
-  /**
-   * @param samples as inputs of the network
-   * @param offsets the {@link Loss#offsets} of all models to score
-   */
-  public Scores(Dataset samples, Architecture network, Loss loss, List<Double> offsets) {
-    this.offsets = offsets;
-    this.samples = samples;
-    this.network = network;
-    this.loss = loss;
-  }
 
   /** The name of the score. Higher is better. */
   public String metric() {

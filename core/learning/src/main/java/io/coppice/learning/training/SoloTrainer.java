@@ -7,12 +7,19 @@ import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import java.util.Random;
 
-/** Trains on one partner's data, for as long as held-out samples show a gain. Not thread-safe. */
+/**
+ * Trains on one partner's data, for as long as held-out samples show a gain. Not thread-safe.
+ *
+ * @param start all parameters, in layout order
+ * @param pause called between steps; it may wait for more urgent work
+ */
 /*
  *  It tries ever longer trainings, each with a learning rate that falls to 0. Weights are pulled
  *  towards 0, the more the fewer samples there are.
  */
-public final class SoloTrainer {
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record SoloTrainer(
+    Architecture network, Loss loss, Mask mask, float[] start, Runnable pause) {
 
   private static final int BATCH = 20;
 
@@ -43,26 +50,6 @@ public final class SoloTrainer {
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   public record Trial(Plan plan, float[] model, double loss) {}
-
-  private final Architecture network;
-  private final Loss loss;
-  private final Mask mask;
-  private final float[] start;
-
-  private final Runnable pause;
-
-  /**
-   * @param start all parameters, in layout order
-   * @param pause called between steps; it may wait for more urgent work
-   */
-  public SoloTrainer(Architecture network, Loss loss, Mask mask, float[] start, Runnable pause) {
-    this.network = network;
-    this.loss = loss;
-    this.mask = mask;
-    this.start = start;
-
-    this.pause = pause;
-  }
 
   /**
    * The training with the lowest loss on held-out samples.
