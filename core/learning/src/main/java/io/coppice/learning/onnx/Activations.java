@@ -147,21 +147,17 @@ final class Activations {
     if (first != null || second != null) {
       Tensor constant = first != null ? first : second;
       Value x = reader.value(node, first != null ? 1 : 0);
+      DoubleBinaryOperator valueFirst =
+          first != null ? (v, c) -> operator.applyAsDouble(c, v) : operator;
       if (constant.size() != 1) {
-        return Scalings.read(x, constant, first != null, operator);
+        return Scalings.read(x, constant, valueFirst);
       }
       checkArgument(
           constant.shape().size() <= x.shape().size() + 1,
           "a constant of %s adds dimensions",
           constant.shape());
       double c = constant.value();
-      return recognised(
-          x,
-          function(
-              first != null
-                  ? v -> operator.applyAsDouble(c, v)
-                  : v -> operator.applyAsDouble(v, c)),
-          node);
+      return recognised(x, function(v -> valueFirst.applyAsDouble(v, c)), node);
     }
     Value a = reader.value(node, 0);
     Value b = reader.value(node, 1);

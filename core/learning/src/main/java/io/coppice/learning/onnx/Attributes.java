@@ -6,6 +6,7 @@ import static io.coppice.common.Preconditions.illegal;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.AttributeProto.AttributeType;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 
@@ -58,9 +59,9 @@ final class Attributes {
   /**
    * @return null if the attribute is missing
    */
-  long[] integers(String name) {
+  List<Long> integers(String name) {
     AttributeProto found = take(name, AttributeType.INTS);
-    return found == null ? null : found.getIntsList().stream().mapToLong(Long::longValue).toArray();
+    return found == null ? null : found.getIntsList();
   }
 
   /**
@@ -83,6 +84,18 @@ final class Attributes {
     double value = whole ? integer(name, 0) : real(name, defaultValue);
     if (value != only) {
       throw refused(name, value, instead);
+    }
+  }
+
+  /**
+   * Refuses all values of {@code axis} but the first axis of a sample.
+   *
+   * @param sample its shape, without the batch
+   */
+  void requireFirstAxis(List<Integer> sample, long defaultValue, String instead) {
+    long axis = integer("axis", defaultValue);
+    if (axis != 1 && axis != -sample.size()) {
+      throw refused("axis", axis, instead);
     }
   }
 

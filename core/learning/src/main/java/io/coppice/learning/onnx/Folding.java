@@ -73,9 +73,9 @@ final class Folding {
 
   private static Tensor transpose(List<Tensor> inputs, Attributes attributes) {
     Tensor tensor = inputs.getFirst();
-    long[] order = attributes.integers("perm");
+    List<Long> order = attributes.integers("perm");
     checkArgument(
-        tensor.shape().size() == 2 && (order == null || order[0] == 1),
+        tensor.shape().size() == 2 && (order == null || order.get(0) == 1),
         "Only constant matrices are transposed; export the model with constants folded.");
     return tensor.transposed();
   }
@@ -96,8 +96,8 @@ final class Folding {
 
   /** The axes are an attribute up to operator set 12, then an input. */
   private static Tensor unsqueeze(List<Tensor> inputs, Attributes attributes) {
-    long[] attribute = attributes.integers("axes");
-    List<Long> axes = attribute != null ? boxed(attribute) : inputs.get(1).integers();
+    List<Long> attribute = attributes.integers("axes");
+    List<Long> axes = attribute != null ? attribute : inputs.get(1).integers();
     List<Integer> shape = new ArrayList<>(inputs.getFirst().shape());
     ShapeOperators.placed(axes, shape.size() + axes.size()).forEach(axis -> shape.add(axis, 1));
     return inputs.getFirst().reshaped(shape);
@@ -131,15 +131,13 @@ final class Folding {
 
   private static Tensor slice(List<Tensor> inputs, Attributes attributes) {
     Tensor tensor = inputs.getFirst();
-    long[] oldStarts = attributes.integers("starts");
-    long[] oldEnds = attributes.integers("ends");
-    List<Long> starts = oldStarts == null ? inputs.get(1).integers() : boxed(oldStarts);
-    List<Long> ends = oldEnds == null ? inputs.get(2).integers() : boxed(oldEnds);
-    long[] oldAxes = attributes.integers("axes");
+    List<Long> oldStarts = attributes.integers("starts");
+    List<Long> oldEnds = attributes.integers("ends");
+    List<Long> starts = oldStarts == null ? inputs.get(1).integers() : oldStarts;
+    List<Long> ends = oldEnds == null ? inputs.get(2).integers() : oldEnds;
+    List<Long> oldAxes = attributes.integers("axes");
     List<Long> axes =
-        oldAxes != null
-            ? boxed(oldAxes)
-            : inputs.size() > 3 ? inputs.get(3).integers() : List.of(0L);
+        oldAxes != null ? oldAxes : inputs.size() > 3 ? inputs.get(3).integers() : List.of(0L);
     long step = inputs.size() > 4 ? inputs.get(4).integers().getFirst() : 1;
     int rank = tensor.shape().size();
     checkArgument(
@@ -154,10 +152,6 @@ final class Folding {
     double[] values = new double[chosen.length * pitch];
     Arrays.setAll(values, i -> from[chosen[i / pitch] * pitch + i % pitch]);
     return Tensor.of(shape, tensor.whole(), values);
-  }
-
-  private static List<Long> boxed(long[] values) {
-    return Arrays.stream(values).boxed().toList();
   }
 
   /** As Python's {@code range(length)[start:end:step]}. */
@@ -197,11 +191,6 @@ final class Folding {
     checkArgument(
         Arrays.stream(values).noneMatch(Double::isNaN),
         "Use x.flatten(1) instead of the batch size.");
-    boolean whole = a.whole() && b.whole();
-    return Tensor.of(larger.shape(), whole, whole ? truncated(values) : values);
-  }
-
-  private static double[] truncated(double[] values) {
-    return Arrays.stream(values).map(v -> (long) v).toArray();
+    return Tensor.of(larger.shape(), false, values).as(a.whole() && b.whole());
   }
 }

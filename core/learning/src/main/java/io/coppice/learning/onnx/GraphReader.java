@@ -411,11 +411,8 @@ final class GraphReader {
 
   private Value layerNorm(Node node, Attributes attributes) {
     Value x = value(node, 0);
-    long axis = attributes.integer("axis", -1);
+    attributes.requireFirstAxis(x.shape(), -1, "Coppice normalises whole samples.");
     attributes.ignore("stash_type");
-    if (axis != 1 && axis != -x.shape().size()) {
-      throw attributes.refused("axis", axis, "Coppice normalises whole samples.");
-    }
     checkArgument(has(node, 2), "it needs a bias");
     String name = name(node, constant(node, 1));
     checkSize(constant(node, 1), x.maps().size());
@@ -527,11 +524,7 @@ final class GraphReader {
     List<Value> parts =
         IntStream.range(0, node.inputs().size()).mapToObj(i -> value(node, i)).toList();
     List<Integer> first = parts.getFirst().shape();
-    long axis = attributes.integer("axis", 1);
-    if (axis != 1 && axis != -first.size()) {
-      throw attributes.refused(
-          "axis", axis, "Coppice joins channels or features: torch.cat(..., 1).");
-    }
+    attributes.requireFirstAxis(first, 1, "Coppice joins channels or features: torch.cat(..., 1).");
     Optional<Value> binary = binaryProbabilities(parts);
     if (binary.isPresent()) {
       return softmax(binary.get(), node, "Softmax");

@@ -22,11 +22,10 @@ final class Scalings {
   private Scalings() {}
 
   /**
-   * @param constantFirst whether the constant is the operator's first operand
+   * @param operator takes a value, and then its constant
    * @throws IllegalArgumentException if this does not scale the input by channel
    */
-  static Value read(
-      Value x, Tensor constant, boolean constantFirst, DoubleBinaryOperator operator) {
+  static Value read(Value x, Tensor constant, DoubleBinaryOperator operator) {
     checkArgument(
         x.isInput(),
         "constants of shape %s would not be trained; Coppice reads them as the bias of a"
@@ -35,8 +34,7 @@ final class Scalings {
     List<Float> factors = new ArrayList<>();
     List<Float> shifts = new ArrayList<>();
     for (double c : constant.values()) {
-      DoubleUnaryOperator function =
-          constantFirst ? v -> operator.applyAsDouble(c, v) : v -> operator.applyAsDouble(v, c);
+      DoubleUnaryOperator function = v -> operator.applyAsDouble(v, c);
       double shift = function.applyAsDouble(0);
       double factor = function.applyAsDouble(1) - shift;
       checkArgument(isLine(function, factor, shift), "the input is only scaled with +, -, * and /");

@@ -26,10 +26,7 @@ final class ShapeOperators {
 
   private static Value flatten(GraphReader reader, Node node, Attributes attributes) {
     Value x = reader.value(node, 0);
-    long axis = attributes.integer("axis", 1);
-    if (axis != 1 && axis != -x.shape().size()) {
-      throw attributes.refused("axis", axis, "Samples must stay apart: it must be 1.");
-    }
+    attributes.requireFirstAxis(x.shape(), 1, "Samples must stay apart: it must be 1.");
     return x.reshaped(List.of(x.maps().size()));
   }
 
@@ -101,17 +98,14 @@ final class ShapeOperators {
   private static Value transpose(GraphReader reader, Node node, Attributes attributes) {
     Value x = reader.value(node, 0);
     int rank = x.shape().size();
-    long[] order = attributes.integers("perm");
+    List<Long> order = attributes.integers("perm");
     List<Integer> axes =
-        order == null ? List.of() : Arrays.stream(order).mapToObj(a -> (int) a - 1).toList();
+        order == null ? List.of() : order.stream().map(a -> a.intValue() - 1).toList();
     if (axes.size() != rank + 1
         || axes.getFirst() != -1
         || !axes.containsAll(IntStream.range(0, rank).boxed().toList())) {
-      throw illegal(
-          "samples must stay apart, which the order of axes %s does not show",
-          Arrays.toString(order));
+      throw illegal("samples must stay apart, which the order of axes %s does not show", order);
     }
-    List<Integer> shape = axes.stream().skip(1).map(x.shape()::get).toList();
     if (axes.equals(IntStream.range(-1, rank).boxed().toList())) {
       return x;
     }
@@ -140,9 +134,8 @@ final class ShapeOperators {
     checkArgument(
         !reader.has(node, 2) || reader.constant(node, 2).value() == 0, "Coppice pads with zeros");
     int rank = x.shape().size() + 1;
-    long[] own = attributes.integers("pads");
-    List<Long> given =
-        own != null ? Arrays.stream(own).boxed().toList() : reader.constant(node, 1).integers();
+    List<Long> own = attributes.integers("pads");
+    List<Long> given = own != null ? own : reader.constant(node, 1).integers();
     List<Long> axes =
         reader.has(node, 3)
             ? reader.constant(node, 3).integers()
@@ -173,9 +166,9 @@ final class ShapeOperators {
 
   /** The axes of a node: an attribute in older operator sets, an input in newer ones. */
   static List<Long> givenAxes(GraphReader reader, Node node, Attributes attributes) {
-    long[] attribute = attributes.integers("axes");
+    List<Long> attribute = attributes.integers("axes");
     return attribute != null
-        ? Arrays.stream(attribute).boxed().toList()
+        ? attribute
         : reader.has(node, 1) ? reader.constant(node, 1).integers() : List.of();
   }
 

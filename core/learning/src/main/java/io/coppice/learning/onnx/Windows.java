@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.common.Preconditions.checkArgument;
+import static java.util.Collections.nCopies;
 
 import io.coppice.engine.nn.Axis;
 import java.util.Arrays;
@@ -27,27 +28,20 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
   static Windows read(Node node, Attributes attributes, List<Integer> kernel, List<Integer> input) {
     int axes = input.size();
     checkArgument(axes >= 1 && axes <= 2, "%s has windows of %d axes, not 1 or 2.", node, axes);
-    long[] own = kernel == null ? null : kernel.stream().mapToLong(size -> size).toArray();
-    long[] sizes = numbers(node, attributes, "kernel_shape", axes, own);
-    if (own != null && !Arrays.equals(own, sizes)) {
-      throw attributes.refused(
-          "kernel_shape", Arrays.toString(sizes), "Its weight is for " + kernel + ".");
+    List<Integer> sizes = numbers(node, attributes, "kernel_shape", axes, kernel);
+    if (kernel != null && !kernel.equals(sizes)) {
+      throw attributes.refused("kernel_shape", sizes, "Its weight is for " + kernel + ".");
     }
-    long[] strides = numbers(node, attributes, "strides", axes, ones(axes));
-    long[] dilations = numbers(node, attributes, "dilations", axes, ones(axes));
-    long[] pads = numbers(node, attributes, "pads", 2 * axes, new long[2 * axes]);
+    List<Integer> strides = numbers(node, attributes, "strides", axes, nCopies(axes, 1));
+    List<Integer> dilations = numbers(node, attributes, "dilations", axes, nCopies(axes, 1));
+    List<Integer> pads = numbers(node, attributes, "pads", 2 * axes, nCopies(2 * axes, 0));
     boolean ceil = attributes.integer("ceil_mode", 0) != 0;
     String automatic = attributes.text("auto_pad", "NOTSET");
     Axis[] result = new Axis[axes];
     boolean prolonged = false;
     for (int i = 0; i < axes; i++) {
       Axis axis =
-          new Axis(
-              (int) sizes[i],
-              (int) strides[i],
-              (int) pads[i],
-              (int) pads[axes + i],
-              (int) dilations[i]);
+          new Axis(sizes.get(i), strides.get(i), pads.get(i), pads.get(axes + i), dilations.get(i));
       Axis padded = automaticallyPadded(axis, input.get(i), automatic, attributes);
       result[i] = ceil ? prolonged(padded, input.get(i)) : padded;
       prolonged |= !result[i].equals(padded);
@@ -56,26 +50,20 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
     return new Windows(
         axes == 1 ? Axis.SINGLE : result[0],
         result[axes - 1],
-        prolonged ? Arrays.stream(pads).anyMatch(p -> p > 0) : hasPadding,
+        prolonged ? pads.stream().anyMatch(p -> p > 0) : hasPadding,
         prolonged);
   }
 
-  private static long[] ones(int count) {
-    long[] ones = new long[count];
-    Arrays.fill(ones, 1);
-    return ones;
-  }
-
-  private static long[] numbers(
-      Node node, Attributes attributes, String name, int count, long[] defaultValue) {
-    long[] found = attributes.integers(name);
-    long[] values = found == null ? defaultValue : found;
+  private static List<Integer> numbers(
+      Node node, Attributes attributes, String name, int count, List<Integer> defaultValue) {
+    List<Long> found = attributes.integers(name);
+    List<? extends Number> values = found == null ? defaultValue : found;
     checkArgument(values != null, "%s lacks %s.", node, name);
-    if (values.length != count || Arrays.stream(values).anyMatch(v -> v < 0 || v > MAX_PIXELS)) {
-      throw attributes.refused(
-          name, Arrays.toString(values), "It must be " + count + " numbers, none negative.");
+    if (values.size() != count
+        || values.stream().mapToLong(Number::longValue).anyMatch(v -> v < 0 || v > MAX_PIXELS)) {
+      throw attributes.refused(name, values, "It must be " + count + " numbers, none negative.");
     }
-    return values;
+    return values.stream().map(Number::intValue).toList();
   }
 
   /** The least padding for as many windows as strides fit into the maps. */
