@@ -2,7 +2,6 @@ package io.coppice.learning.export;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.Axis;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
@@ -86,18 +85,11 @@ final class OnnxGraph {
           convolution(own, in, shape.channels(), own.rows(), own.columns());
       case LayerSpec.Linear own ->
           add(
-              node("Gemm", own.name(), flat(in))
-                  .addInput(name(own, Role.WEIGHT))
-                  .addInput(name(own, Role.BIAS))
-                  .addAttribute(Protos.integer("transB", 1)),
+              withParameters("Gemm", own, flat(in)).addAttribute(Protos.integer("transB", 1)),
               true);
       case LayerSpec.BatchNorm own ->
           add(
-              node("BatchNormalization", own.name(), in)
-                  .addInput(name(own, Role.WEIGHT))
-                  .addInput(name(own, Role.BIAS))
-                  .addInput(name(own, Role.RUNNING_MEAN))
-                  .addInput(name(own, Role.RUNNING_VARIANCE))
+              withParameters("BatchNormalization", own, in)
                   .addAttribute(Protos.real("epsilon", own.epsilon())),
               in.flat());
       case LayerSpec.Relu _ -> add(node("Relu", in), in.flat());
@@ -127,13 +119,9 @@ final class OnnxGraph {
   private Value convolution(
       LayerSpec.Weighted spec, Value in, int groups, Axis rows, Axis columns) {
     NodeProto.Builder node =
-        node("Conv", spec.name(), in)
-            .addInput(name(spec, Role.WEIGHT))
+        withParameters("Conv", spec, in)
             .addAllAttribute(window(rows, columns))
             .addAttribute(Protos.integer("group", groups));
-    if (spec.bias()) {
-      node.addInput(name(spec, Role.BIAS));
-    }
     return add(node, false);
   }
 
@@ -151,13 +139,18 @@ final class OnnxGraph {
     return NodeProto.newBuilder().setOpType(type).setName(name).addInput(in.name()).addOutput(name);
   }
 
+  /** A node that also reads all tensors of a layer. ONNX expects them in layout order. */
+  private NodeProto.Builder withParameters(String type, LayerSpec.Parameterised layer, Value in) {
+    NodeProto.Builder node = node(type, layer.name(), in);
+    stack.layout().tensors().stream()
+        .filter(tensor -> tensor.layer().equals(layer.name()))
+        .forEach(tensor -> node.addInput(tensor.name()));
+    return node;
+  }
+
   private Value add(NodeProto.Builder node, boolean flat) {
     graph.addNode(node);
     return new Value(node.getOutput(0), flat);
-  }
-
-  private String name(LayerSpec.Parameterised layer, Role role) {
-    return stack.layout().find(layer.name(), role).orElseThrow().name();
   }
 
   private static List<AttributeProto> window(Axis rows, Axis columns) {

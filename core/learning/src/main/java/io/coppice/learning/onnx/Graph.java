@@ -132,31 +132,18 @@ record Graph(
   }
 
   private static TensorProto constant(Node node) {
-    if (node.attributes().size() == 1) {
-      AttributeProto attribute = node.attributes().values().iterator().next();
-      TensorProto.Builder tensor = TensorProto.newBuilder();
-      switch (attribute.getName()) {
-        case "value" -> tensor.mergeFrom(attribute.getT());
-        case "value_float" ->
-            tensor.setDataType(DataType.FLOAT_VALUE).addFloatData(attribute.getF());
-        case "value_floats" ->
-            tensor
-                .setDataType(DataType.FLOAT_VALUE)
-                .addDims(attribute.getFloatsCount())
-                .addAllFloatData(attribute.getFloatsList());
-        case "value_int" -> tensor.setDataType(DataType.INT64_VALUE).addInt64Data(attribute.getI());
-        case "value_ints" ->
-            tensor
-                .setDataType(DataType.INT64_VALUE)
-                .addDims(attribute.getIntsCount())
-                .addAllInt64Data(attribute.getIntsList());
-        default ->
-            throw new IllegalArgumentException(
-                node + " holds a " + attribute.getName() + ", not numbers.");
-      }
-      return tensor.setName(node.output()).build();
+    checkArgument(node.attributes().size() == 1, "%s must have one value.", node);
+    AttributeProto attribute = node.attributes().values().iterator().next();
+    TensorProto.Builder tensor = TensorProto.newBuilder();
+    switch (attribute.getName()) {
+      case "value" -> tensor.mergeFrom(attribute.getT());
+      case "value_float" -> tensor.setDataType(DataType.FLOAT_VALUE).addFloatData(attribute.getF());
+      case "value_floats" -> tensor.mergeFrom(Protos.floatVector("", attribute.getFloatsList()));
+      case "value_int" -> tensor.setDataType(DataType.INT64_VALUE).addInt64Data(attribute.getI());
+      case "value_ints" -> tensor.mergeFrom(Protos.vector("", attribute.getIntsList()));
+      default -> throw illegal("%s holds a %s, not numbers.", node, attribute.getName());
     }
-    throw new IllegalArgumentException(node + " must have one value.");
+    return tensor.setName(node.output()).build();
   }
 
   /**

@@ -13,7 +13,6 @@ import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.learning.onnx.proto.ModelProto;
-import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -154,11 +153,7 @@ public final class OnnxNetwork {
   }
 
   private OnnxNetwork(ModelProto file, String name) {
-    metadata =
-        file.getMetadataPropsList().stream()
-            .collect(
-                Collectors.toMap(
-                    StringStringEntryProto::getKey, StringStringEntryProto::getValue, (a, b) -> a));
+    metadata = Protos.toMap(file.getMetadataPropsList());
     isBlend = BlendGraph.isIn(file);
     ModelProto model = PreparationGraph.remove(CalibrationGraph.remove(BlendGraph.remove(file)));
     graph = Graph.of(model);

@@ -8,7 +8,6 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
-import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataLocation;
 import java.io.BufferedInputStream;
@@ -20,7 +19,6 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * Parses ONNX files. They may come from anybody, so sizes are limited, and files outside the
@@ -109,11 +107,7 @@ final class OnnxSource {
   }
 
   private static ByteString external(TensorProto tensor, Path model) throws IOException {
-    Map<String, String> entries =
-        tensor.getExternalDataList().stream()
-            .collect(
-                Collectors.toMap(
-                    StringStringEntryProto::getKey, StringStringEntryProto::getValue, (a, b) -> a));
+    Map<String, String> entries = Protos.toMap(tensor.getExternalDataList());
     String location = entries.getOrDefault("location", "");
     Path folder = model.toAbsolutePath().getParent().toRealPath();
     Path data;

@@ -15,7 +15,6 @@ import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
-import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.learning.onnx.proto.ValueInfoProto;
 import java.util.ArrayList;
@@ -229,7 +228,8 @@ public final class PreparationGraph {
 
   /** The preparation that a model was exported with. */
   static Optional<DataSpec> data(ModelProto model) {
-    return property(model, METADATA).map(PreparationGraph::read);
+    String json = Protos.toMap(model.getMetadataPropsList()).get(METADATA);
+    return Optional.ofNullable(json).map(PreparationGraph::read);
   }
 
   private static DataSpec read(String json) {
@@ -240,13 +240,6 @@ public final class PreparationGraph {
     } catch (IllegalArgumentException e) {
       throw new DataFormatException(e, "The metadata %s is broken: %s", METADATA, e.getMessage());
     }
-  }
-
-  private static Optional<String> property(ModelProto model, String key) {
-    return model.getMetadataPropsList().stream()
-        .filter(entry -> entry.getKey().equals(key))
-        .findFirst()
-        .map(StringStringEntryProto::getValue);
   }
 
   /** The network alone, for import. Models from elsewhere stay as they are. */

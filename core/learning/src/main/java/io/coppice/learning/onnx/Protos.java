@@ -6,6 +6,7 @@ import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.AttributeProto.AttributeType;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.NodeProto;
+import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.learning.onnx.proto.TensorShapeProto;
@@ -14,7 +15,9 @@ import io.coppice.learning.onnx.proto.TypeProto;
 import io.coppice.learning.onnx.proto.ValueInfoProto;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /** Makes the parts of ONNX graphs. */
 public final class Protos {
@@ -97,5 +100,22 @@ public final class Protos {
         .addDims(values.size())
         .addAllInt64Data(values)
         .build();
+  }
+
+  /** A constant vector of float32, as a list of numbers instead of raw bytes. */
+  static TensorProto floatVector(String name, List<Float> values) {
+    return TensorProto.newBuilder()
+        .setName(name)
+        .setDataType(DataType.FLOAT_VALUE)
+        .addDims(values.size())
+        .addAllFloatData(values)
+        .build();
+  }
+
+  /** Key-value pairs as a map. If a key is repeated, its first value counts. */
+  static Map<String, String> toMap(List<StringStringEntryProto> entries) {
+    Map<String, String> map = new HashMap<>();
+    entries.forEach(entry -> map.putIfAbsent(entry.getKey(), entry.getValue()));
+    return map;
   }
 }

@@ -51,19 +51,13 @@ final class ScikitLearn {
       if (node.type().equals(DICTIONARIES) && node.output().equals(output)) {
         output = node.input(0);
       } else if (node.type().equals(IMPUTER)) {
-        nodes.add(
-            new Node(
-                "Identity",
-                node.output(),
-                List.of(node.input(0)),
-                List.of(node.output()),
-                Map.of()));
+        nodes.add(operator("Identity", node.output(), node.input(0)));
       } else if (node.type().equals(SCALER)) {
         String centred = node.output() + "_centred";
         String offset = parameter(node, "offset", constants);
         String scale = parameter(node, "scale", constants);
-        nodes.add(operator("Sub", node.input(0), offset, centred));
-        nodes.add(operator("Mul", centred, scale, node.output()));
+        nodes.add(operator("Sub", centred, node.input(0), offset));
+        nodes.add(operator("Mul", node.output(), centred, scale));
       } else {
         nodes.add(node);
       }
@@ -76,18 +70,11 @@ final class ScikitLearn {
     AttributeProto values = node.attributes().get(name);
     checkArgument(values != null, "%s has no %s.", node, name);
     String constant = node.output() + "_" + name;
-    constants.put(
-        constant,
-        TensorProto.newBuilder()
-            .setName(constant)
-            .setDataType(DataType.FLOAT_VALUE)
-            .addDims(values.getFloatsCount())
-            .addAllFloatData(values.getFloatsList())
-            .build());
+    constants.put(constant, Protos.floatVector(constant, values.getFloatsList()));
     return constant;
   }
 
-  private static Node operator(String type, String input, String constant, String output) {
-    return new Node(type, output, List.of(input, constant), List.of(output), Map.of());
+  private static Node operator(String type, String output, String... inputs) {
+    return new Node(type, output, List.of(inputs), List.of(output), Map.of());
   }
 }
