@@ -6,12 +6,12 @@ import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.DataFormatException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -170,10 +170,7 @@ public record MaskDecisionCase(
   }
 
   private static void floats(byte[] bytes, ParameterTensor tensor, float[] target) {
-    ByteBuffer.wrap(bytes)
-        .order(ByteOrder.LITTLE_ENDIAN)
-        .asFloatBuffer()
-        .get(target, tensor.offset(), tensor.size());
+    Encoding.FLOAT32.decode(ByteBuffer.wrap(bytes), target, tensor.offset(), tensor.size());
   }
 
   private static BitSet bits(byte[] bytes) {

@@ -3,6 +3,7 @@ package io.coppice.common.random;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.random.RandomGenerator;
 
 /**
@@ -88,9 +89,7 @@ public final class SplitMix64 implements RandomGenerator {
   /** The numbers 0 to size - 1 in random order (Fisher-Yates, from the last place down). */
   public int[] permutation(int size) {
     int[] permutation = new int[size];
-    for (int i = 0; i < size; i++) {
-      permutation[i] = i;
-    }
+    Arrays.setAll(permutation, i -> i);
     for (int i = size - 1; i > 0; i--) {
       int j = nextInt(i + 1);
       int swapped = permutation[i];

@@ -1,5 +1,7 @@
 package io.coppice.learning.blend;
 
+import static io.coppice.common.Preconditions.checkArgument;
+
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.data.Dataset;
@@ -299,9 +301,7 @@ public final class Blender {
         }
       }
     }
-    if (!Double.isFinite(lowest)) {
-      throw new IllegalArgumentException("Some answers of the models are not numbers.");
-    }
+    checkArgument(Double.isFinite(lowest), "Some answers of the models are not numbers.");
     return new Mix(best, size, error(truth, mean(best, trees, own, third)));
   }
 

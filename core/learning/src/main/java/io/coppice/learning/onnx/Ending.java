@@ -31,9 +31,8 @@ public enum Ending {
   double result(float[] logits, int offset, int classes, int label) {
     return switch (this) {
       case NONE -> logits[offset + label];
-      case SOFTMAX -> loss.probability(logits, offset, classes, label);
+      case SOFTMAX, SIGMOID -> loss.probability(logits, offset, classes, label);
       case LOG_SOFTMAX -> Math.log(loss.probability(logits, offset, classes, label));
-      case SIGMOID -> loss.probability(logits, offset, classes, label);
     };
   }
 }

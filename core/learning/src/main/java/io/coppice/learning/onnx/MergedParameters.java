@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /**
  * Gives every layer its own parameters. Exporters store equal tensors once, such as the biases of
@@ -70,11 +71,6 @@ final class MergedParameters {
   }
 
   private static boolean isUniform(float[] values) {
-    for (float value : values) {
-      if (value != values[0]) {
-        return false;
-      }
-    }
-    return true;
+    return IntStream.range(0, values.length).allMatch(i -> values[i] == values[0]);
   }
 }

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.LongStream;
 
 /**
  * Replaces the nodes of a normalisation by one. Before operator set 17 there was no operator for
@@ -157,12 +158,7 @@ final class Normalizations {
 
   /** Whether these are -k, ..., -2, -1. */
   private static boolean areLast(List<Long> axes) {
-    for (int i = 0; i < axes.size(); i++) {
-      if (axes.get(i) != i - axes.size()) {
-        return false;
-      }
-    }
-    return !axes.isEmpty();
+    return !axes.isEmpty() && axes.equals(LongStream.range(-axes.size(), 0).boxed().toList());
   }
 
   private static boolean keepsAxes(Node mean) {

@@ -1,5 +1,6 @@
 package io.coppice.learning.onnx;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.array.NumpyArrays;
@@ -74,11 +75,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
   }
 
   private static float[] floats(double[] values, int from, int length) {
-    float[] floats = new float[length];
-    for (int i = 0; i < length; i++) {
-      floats[i] = (float) values[from + i];
-    }
-    return floats;
+    return Numbers.floats(length, i -> values[from + i]);
   }
 
   private static double outputs(OnnxNetwork network, float[] parameters, NumpyArrays arrays) {

@@ -27,9 +27,7 @@ final class LabelledBatch {
     this.network = network;
     this.loss = loss;
     int capacity = network.batch();
-    this.images =
-        new float
-            [capacity * architecture.channels() * architecture.height() * architecture.width()];
+    this.images = new float[capacity * architecture.stack().input().size()];
     this.targets = new float[capacity];
     this.weights = new float[capacity];
     this.logits = new float[capacity * network.outputs()];
