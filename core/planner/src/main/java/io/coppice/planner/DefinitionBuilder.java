@@ -20,6 +20,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Architecture;
@@ -56,7 +57,7 @@ record DefinitionBuilder(RunDraft draft) {
             .map(setting -> new Problem(setting, unused(setting, policy.name())))
             .toList());
     checkSteps(run);
-    Settings.completeScaling(run);
+    DataSettings.completeScaling(run);
     schedule(run, policy);
     refuse(DefinitionValidator.problems(run));
     refuse(DefinitionValidator.refusals(run));
@@ -70,7 +71,7 @@ record DefinitionBuilder(RunDraft draft) {
       }
       // Readers leave this out: they read definitions often, and keepers check every voucher.
       Failures.throwIf(
-          Voucher.fault(run, draft.facts().today()),
+          Voucher.fault(run, draft.facts().request().today()),
           fault -> error(TRUSTED_KEYS, TRUSTED_KEYS + ": " + fault));
     }
     return TrainingRun.newBuilder(TrainingPlan.withUpdateRules(run)).build();
@@ -131,17 +132,7 @@ record DefinitionBuilder(RunDraft draft) {
   }
 
   private <T> void fill(Setting<T> setting, TrainingRun run) {
-    Object content =
-        draft
-            .content(setting)
-            .orElseGet(
-                () -> {
-                  T value =
-                      draft.isDecided(setting)
-                          ? draft.get(setting).orElse(null)
-                          : draft.defaultValue(setting, run);
-                  return value == null ? null : resolve(setting, value, run);
-                });
+    Object content = draft.content(setting).orElseGet(() -> resolve(setting, run));
     if (content != null && !setting.set(run, content) && draft.given().has(setting)) {
       throw error(
           setting,
@@ -152,7 +143,15 @@ record DefinitionBuilder(RunDraft draft) {
     }
   }
 
-  private <T> Object resolve(Setting<T> setting, T value, TrainingRun run) {
+  /** The content of a setting's field; null leaves it unset. */
+  private <T> Object resolve(Setting<T> setting, TrainingRun run) {
+    T value =
+        draft.isDecided(setting)
+            ? draft.get(setting).orElse(null)
+            : draft.defaultValue(setting, run);
+    if (value == null) {
+      return null;
+    }
     try {
       Object content = setting.type().field().resolver().apply(value, run);
       if (content != null) {

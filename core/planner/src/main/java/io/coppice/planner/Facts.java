@@ -20,15 +20,12 @@ import java.util.Optional;
  * What the {@link RunPlanner} knows besides the user's settings. Commands gather these facts, and
  * choose nothing themselves.
  *
- * @param today in UTC; vouchers must still hold then
  * @param members empty without a coalition
  * @param histograms empty until the {@linkplain Plan#statistics statistics} have run
  * @param simulation empty unless one process plays all agents
  * @param rivalDensity in a comparison, PruneFL's final density if this run needs a density
  */
 public record Facts(
-    Purpose purpose,
-    LocalDate today,
     Request request,
     Optional<Data> data,
     Optional<Members> members,
@@ -38,14 +35,19 @@ public record Facts(
     Optional<Double> rivalDensity) {
 
   /**
-   * What the operator has typed.
+   * What the user asks for, and when.
    *
+   * @param today in UTC; vouchers must still hold then
    * @param people in the data of all partners, roughly
    * @param command the words after {@code coppice}, so that a refusal can show them with a change
    * @param withoutNoise the command for a run without noise, which cannot continue one with noise
    */
   public record Request(
-      Optional<Integer> people, List<String> command, List<String> withoutNoise) {}
+      Purpose purpose,
+      LocalDate today,
+      Optional<Integer> people,
+      List<String> command,
+      List<String> withoutNoise) {}
 
   /**
    * The operator's own samples. With a schema, they are a table without rows.
@@ -99,14 +101,14 @@ public record Facts(
 
   /** No facts yet, except the date. */
   public static Facts of(Purpose purpose) {
-    return of(purpose, new Request(Optional.empty(), List.of(), List.of()));
+    return of(purpose, Optional.empty(), List.of(), List.of());
   }
 
-  public static Facts of(Purpose purpose, Request request) {
+  /** No facts yet, except the {@link Request}. */
+  public static Facts of(
+      Purpose purpose, Optional<Integer> people, List<String> command, List<String> withoutNoise) {
     return new Facts(
-        purpose,
-        LocalDate.now(ZoneOffset.UTC),
-        request,
+        new Request(purpose, LocalDate.now(ZoneOffset.UTC), people, command, withoutNoise),
         Optional.empty(),
         Optional.empty(),
         Optional.empty(),
@@ -115,81 +117,36 @@ public record Facts(
         Optional.empty());
   }
 
+  public Purpose purpose() {
+    return request.purpose();
+  }
+
   public Facts with(Data known) {
     return new Facts(
-        purpose,
-        today,
-        request,
-        Optional.of(known),
-        members,
-        previous,
-        histograms,
-        simulation,
-        rivalDensity);
+        request, Optional.of(known), members, previous, histograms, simulation, rivalDensity);
   }
 
   public Facts with(Members known) {
     return new Facts(
-        purpose,
-        today,
-        request,
-        data,
-        Optional.of(known),
-        previous,
-        histograms,
-        simulation,
-        rivalDensity);
+        request, data, Optional.of(known), previous, histograms, simulation, rivalDensity);
   }
 
   public Facts with(Previous known) {
     return new Facts(
-        purpose,
-        today,
-        request,
-        data,
-        members,
-        Optional.of(known),
-        histograms,
-        simulation,
-        rivalDensity);
+        request, data, members, Optional.of(known), histograms, simulation, rivalDensity);
   }
 
   public Facts with(TableHistograms.Result known) {
     return new Facts(
-        purpose,
-        today,
-        request,
-        data,
-        members,
-        previous,
-        Optional.of(known),
-        simulation,
-        rivalDensity);
+        request, data, members, previous, Optional.of(known), simulation, rivalDensity);
   }
 
   public Facts with(Simulation known) {
     return new Facts(
-        purpose,
-        today,
-        request,
-        data,
-        members,
-        previous,
-        histograms,
-        Optional.of(known),
-        rivalDensity);
+        request, data, members, previous, histograms, Optional.of(known), rivalDensity);
   }
 
   public Facts withRivalDensity(double known) {
-    return new Facts(
-        purpose,
-        today,
-        request,
-        data,
-        members,
-        previous,
-        histograms,
-        simulation,
-        Optional.of(known));
+    return new Facts(request, data, members, previous, histograms, simulation, Optional.of(known));
   }
 }

@@ -32,14 +32,9 @@ import java.util.stream.Stream;
  *
  * @param partners the terms of those who have told theirs, by name
  * @param keepers how many add noise
- * @param command what the operator has typed after {@code coppice}, for the ways on
- * @param withoutNoise the command for a run without noise, which cannot continue one with noise
+ * @param request has the commands that a refusal suggests
  */
-public record NoiseChoice(
-    Map<String, NoiseTerms> partners,
-    int keepers,
-    List<String> command,
-    List<String> withoutNoise) {
+public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.Request request) {
 
   private static final double MIN_EPSILON = 0.5;
 
@@ -53,10 +48,7 @@ public record NoiseChoice(
 
   private static NoiseChoice of(Facts facts, int keepers) {
     return new NoiseChoice(
-        facts.members().map(Facts.Members::terms).orElse(Map.of()),
-        keepers,
-        facts.request().command(),
-        facts.request().withoutNoise());
+        facts.members().map(Facts.Members::terms).orElse(Map.of()), keepers, facts.request());
   }
 
   /**
@@ -117,7 +109,7 @@ public record NoiseChoice(
     if (requiring.isEmpty() && inherited.isEmpty()) {
       return;
     }
-    Optional<Integer> people = draft.facts().request().people();
+    Optional<Integer> people = request.people();
     double epsilon = inherited.orElseGet(() -> forPeople(people));
     if (runsLeft(epsilon) < 1) {
       throw stop(
@@ -198,16 +190,16 @@ public record NoiseChoice(
       lines.add(
           "* With noise, and all of the remaining budget. That needs about %s people:"
               .formatted(Figures.count(minPeople(USEFUL, rest))));
-      lines.add("    " + line(command, text(rest)));
+      lines.add("    " + line(request.command(), text(rest)));
     }
     if (rest < wanted) {
       lines.add("* With noise, beyond the budget. Each owner is asked to raise its limit:");
-      lines.add("    " + line(command, text(wanted)));
+      lines.add("    " + line(request.command(), text(wanted)));
     }
     lines.add(
         "* Without noise. Readers of the log may then rebuild rows, so each owner who requires"
             + " noise is asked:");
-    lines.add("    " + line(withoutNoise, "none"));
+    lines.add("    " + line(request.withoutNoise(), "none"));
     return UserError.failed("%s", String.join(System.lineSeparator(), lines));
   }
 
@@ -224,7 +216,7 @@ public record NoiseChoice(
         (_, terms) ->
             new NoiseTerms(
                 terms.need(), terms.limit(), terms.spent() + muSquared, terms.isPerPerson()));
-    return new NoiseChoice(later, keepers, command, withoutNoise);
+    return new NoiseChoice(later, keepers, request);
   }
 
   /** How many runs with an epsilon the partners' budgets allow, in a sentence. */

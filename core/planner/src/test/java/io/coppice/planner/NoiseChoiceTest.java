@@ -38,10 +38,9 @@ class NoiseChoiceTest {
     Facts.Members local = LocalPartners.of(3, _ -> KEY);
     return Facts.of(
             Purpose.OPERATOR,
-            new Facts.Request(
-                Optional.ofNullable(people),
-                List.of("run", "start", "my file"),
-                List.of("run", "start")))
+            Optional.ofNullable(people),
+            List.of("run", "start", "my file"),
+            List.of("run", "start"))
         .with(new Facts.Members(local.partners(), local.agents(), List.of(), terms));
   }
 

@@ -49,6 +49,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -150,12 +151,9 @@ public final class RunStarter {
     facts = gather(given, options.typed());
     List<Diagnostic> aboutData = new ArrayList<>();
     Optional<SchemaFile> schema =
-        options
-            .schema()
-            .map(
-                file ->
-                    UserError.reading(
-                        "--schema", () -> SchemaFile.read(file, DataDefaults.label(given))));
+        UserError.reading(
+            "--schema",
+            () -> options.schema().map(file -> SchemaFile.read(file, DataDefaults.label(given))));
     if (schema.isPresent()) {
       facts = facts.with(read(schema.get(), aboutData));
     } else {
@@ -192,20 +190,13 @@ public final class RunStarter {
       throws IOException, InterruptedException {
     Optional<Path> data =
         options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
-    facts =
-        gather(
-                given,
-                next.previous().hasDifferentialPrivacy()
-                    ? fromFreshWeights(data, !next.previous().dataSpec().columns().isEmpty())
-                    : options.typed())
-            .with(next.facts(data, out));
+    boolean hadNoise = next.previous().hasDifferentialPrivacy();
+    List<String> withoutNoise =
+        hadNoise ? fromFreshWeights(data, next.previous()) : options.typed();
+    facts = gather(given, withoutNoise).with(next.facts(data, out));
     Plan plan = RunPlanner.plan(given, facts);
     // A series with noise has had this question about its test data.
-    confirmUnprotected(
-        plan,
-        given,
-        next.previous().hasDifferentialPrivacy() ? options.data() : data,
-        Optional.empty());
+    confirmUnprotected(plan, given, hadNoise ? options.data() : data, Optional.empty());
     Set<String> lost = lostIds();
     TrainingRun run = plan.named(given.runId().orElseGet(() -> next.id(lost, out::println)));
     var weights = next.addWeights(run);
@@ -254,9 +245,7 @@ public final class RunStarter {
 
   private Facts gather(Overrides given, List<String> withoutNoise)
       throws IOException, InterruptedException {
-    Facts known =
-        Facts.of(
-            Purpose.OPERATOR, new Facts.Request(options.people(), options.typed(), withoutNoise));
+    Facts known = Facts.of(Purpose.OPERATOR, options.people(), options.typed(), withoutNoise);
     if (coalition.isEmpty()) {
       return known;
     }
@@ -274,7 +263,7 @@ public final class RunStarter {
   }
 
   /** The typed command without {@code --from}. */
-  private List<String> fromFreshWeights(Optional<Path> data, boolean isTable) {
+  private List<String> fromFreshWeights(Optional<Path> data, TrainingPlan previous) {
     List<String> words = new ArrayList<>(options.typed());
     int from = words.indexOf("--from");
     if (from >= 0) {
@@ -283,7 +272,7 @@ public final class RunStarter {
     words.removeIf(word -> word.startsWith("--from="));
     if (options.data().isEmpty()) {
       words.addAll(
-          data.isEmpty() && isTable
+          data.isEmpty() && !previous.dataSpec().columns().isEmpty()
               ? List.of("--schema", "SCHEMA")
               : List.of("--data", data.map(Path::toString).orElse("TEST-DATA")));
     }
@@ -359,17 +348,10 @@ public final class RunStarter {
               "no-interval",
               "The schema has windows but no 'interval: SECONDS', so nobody is warned of another sampling rate."));
     }
-    options
-        .data()
-        .ifPresent(
-            path ->
-                notes.addAll(
-                    UserError.reading(
-                        "--data",
-                        () ->
-                            schema
-                                .preprocess(Datasets.open(path, Split.TEST, spec.label()))
-                                .notes())));
+    if (options.data().isPresent()) {
+      Supplier<Dataset> test = () -> Datasets.open(options.data().get(), Split.TEST, spec.label());
+      notes.addAll(UserError.reading("--data", () -> schema.preprocess(test.get()).notes()));
+    }
     return new Facts.Data(schema.table(), spec);
   }
 

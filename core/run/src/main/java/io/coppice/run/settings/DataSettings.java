@@ -203,7 +203,7 @@ public final class DataSettings {
   }
 
   /** Lets a definition say how its data are scaled, also if they are not. */
-  static void completeScaling(TrainingRun run) {
+  public static void completeScaling(TrainingRun run) {
     DataDefinition data = run.getData();
     int channels = run.getArchitecture().getInputShape().getFirst();
     if (data.getMeans().isEmpty() && data.getColumns().isEmpty()) {
