@@ -77,9 +77,15 @@ public record SettingType<T>(
         NO_FILE);
   }
 
+  /** Like the other method, and allows every value that the parser returns. */
+  public static <T> SettingType<T> of(
+      String words, Function<String, T> parser, Function<T, String> writer) {
+    return of(words, parser, _ -> true, writer);
+  }
+
   /** Any text. */
   public static SettingType<String> text(String words) {
-    return of(words, text -> text, _ -> true, text -> text);
+    return of(words, text -> text, text -> text);
   }
 
   /** A copy whose values become something else in a definition; see {@link Field}. */

@@ -4,6 +4,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.protocol.LogTensors;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
@@ -50,9 +51,7 @@ public final class DiskSpace {
   /** What a run writes if nothing is pruned. */
   static double mostBytes(TrainingRun settings) {
     TrainingPlan run = TrainingPlan.of(settings, 0);
-    Integer participants = settings.getParticipation().getParticipants();
-    double agents =
-        participants == null ? settings.getParticipation().getExpectedAgents() : participants;
+    double agents = Settings.asked(settings.getParticipation());
     agents += run.isPrivate() ? run.keepers().size() : 0; // each uploads as much as an agent
     double rounds = settings.getRounds();
     double uploads =

@@ -28,10 +28,7 @@ public final class ModelFile {
 
   static final SettingType<Path> TYPE =
       SettingType.<Path>of(
-              "an ONNX file, or weights in an .npz file (docs/models.md)",
-              Path::of,
-              _ -> true,
-              Path::toString)
+              "an ONNX file, or weights in an .npz file (docs/models.md)", Path::of, Path::toString)
           .storedAs(
               (file, _) -> read(file),
               value -> ((ModelDefinition) value).getTensors().size() + " tensors")

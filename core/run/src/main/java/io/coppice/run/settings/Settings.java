@@ -35,6 +35,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -49,6 +50,9 @@ public final class Settings {
   private static final SettingType<Double> ABOVE_ZERO = number("a number above 0", x -> x > 0);
   private static final SettingType<Double> FRACTION =
       number("a number above 0 and at most 1", x -> x > 0 && x <= 1);
+  private static final SettingType<Double> EPSILONS =
+      number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10);
+  private static final SettingType<Boolean> BOOLEAN = choice(Map.of("true", true, "false", false));
   private static final SettingType<TensorEncoding> SIGNED_ENCODING =
       choice(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16, TensorEncoding.INT64);
   private static final SettingType<TensorEncoding> DELTA_ENCODINGS =
@@ -79,20 +83,18 @@ public final class Settings {
   private static final List<Setting<?>> DECLARED = new ArrayList<>();
 
   public static final Setting<String> ALGORITHM =
-      add(
-          Setting.optional(
-              "algorithm",
-              algorithms(),
-              "fedavg; fedavg-table for a table in --data; dpsgd or dpsgd-table with privacy.epsilon; solve with a pretrained network",
-              "What the run computes (docs/algorithms.md)"));
+      addOptional(
+          "algorithm",
+          algorithms(),
+          "fedavg; fedavg-table for a table in --data; dpsgd or dpsgd-table with privacy.epsilon; solve with a pretrained network",
+          "What the run computes (docs/algorithms.md)");
 
   public static final Setting<Long> SEED =
-      add(
-          Setting.of(
-              "seed",
-              SettingType.<Long>of("a whole number", Long::valueOf, _ -> true, String::valueOf),
-              0L,
-              "Seed of all random choices, such as initial weights and batches"));
+      addFixed(
+          "seed",
+          SettingType.<Long>of("a whole number", Long::valueOf, String::valueOf),
+          0L,
+          "Seed of all random choices, such as initial weights and batches");
 
   public static final Setting<Integer> ROUNDS =
       add(
@@ -101,20 +103,18 @@ public final class Settings {
               .alwaysShown());
 
   public static final Setting<Long> MAX_SIZE =
-      add(
-          Setting.optional(
-              "max-size",
-              SettingType.amount("a size such as 50kB or 1.5MB", "B").orNone(),
-              "none",
-              "Largest ONNX file that the device holds, such as 50kB"));
+      addOptional(
+          "max-size",
+          SettingType.amount("a size such as 50kB or 1.5MB", "B").orNone(),
+          "none",
+          "Largest ONNX file that the device holds, such as 50kB");
 
   public static final Setting<Long> MAX_MACS =
-      add(
-          Setting.optional(
-              "max-macs",
-              SettingType.amount("a number such as 200k or 4M", "").orNone(),
-              "none",
-              "Most multiplications per answer, such as 4M"));
+      addOptional(
+          "max-macs",
+          SettingType.amount("a number such as 200k or 4M", "").orNone(),
+          "none",
+          "Most multiplications per answer, such as 4M");
 
   static {
     DECLARED.addAll(DataSettings.ALL);
@@ -151,7 +151,6 @@ public final class Settings {
                       SettingType.of(
                               "channels, height and width, such as [1, 28, 28]",
                               Settings::shape,
-                              _ -> true,
                               Object::toString)
                           .suiting(Settings::fitsNetwork),
                       ModelFile::input),
@@ -263,85 +262,75 @@ public final class Settings {
               .in("trustedKeys"));
 
   public static final Setting<Boolean> PRIVACY =
-      add(
-          Setting.optional(
-                  "privacy",
-                  group(_ -> new Privacy()),
-                  "true with 'run start'",
-                  "Whether nobody can read a single agent's update")
-              .otherwise(_ -> false));
+      addDependent(
+          "privacy",
+          group(_ -> new Privacy()),
+          "true with 'run start'",
+          "Whether nobody can read a single agent's update",
+          _ -> false);
 
   public static final Setting<List<Partner>> PARTNERS =
-      add(
-          Setting.optional(
-              "privacy.partners",
-              TrustedKeys.PARTNERS,
-              "none",
-              "Organisations that take part with their agents"));
+      addOptional(
+          "privacy.partners",
+          TrustedKeys.PARTNERS,
+          "none",
+          "Organisations that take part with their agents");
 
   public static final Setting<List<String>> KEEPERS =
-      add(
-          Setting.optional(
-                  "privacy.keepers",
-                  SettingType.of(
-                      "names of partners, such as [a, b, c]",
-                      Settings::names,
-                      _ -> true,
-                      names -> String.join(", ", names)),
-                  "all partners",
-                  "Partners that run a keeper; an update stays secret as long as one is honest")
-              .otherwise(run -> partners(run).isEmpty() ? null : partners(run)));
+      addDependent(
+          "privacy.keepers",
+          SettingType.of(
+              "names of partners, such as [a, b, c]",
+              Settings::names,
+              names -> String.join(", ", names)),
+          "all partners",
+          "Partners that run a keeper; an update stays secret as long as one is honest",
+          run -> partners(run).isEmpty() ? null : partners(run));
 
   public static final Setting<Double> EPSILON =
-      add(
-          Setting.optional(
-              "privacy.epsilon",
-              number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
-              "none",
-              "Noise protects single records (differential privacy): 8 is usual, 1 is strict"));
+      addOptional(
+          "privacy.epsilon",
+          EPSILONS.orNone(),
+          "none",
+          "Noise protects single records (differential privacy): 8 is usual, 1 is strict");
 
   public static final Setting<Double> STATISTICS_EPSILON =
-      add(
-          Setting.optional(
-              "privacy.statistics-epsilon",
-              number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10),
-              "set with --data",
-              "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"));
+      addOptional(
+          "privacy.statistics-epsilon",
+          EPSILONS,
+          "set with --data",
+          "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest");
 
   public static final Setting<Boolean> NOISELESS_TRAINING =
-      add(
-          Setting.of(
-              "privacy.noiseless-training",
-              choice(Map.of("true", true, "false", false)),
-              false,
-              "Whether histograms prepare a training without noise"));
+      addFixed(
+          "privacy.noiseless-training",
+          BOOLEAN,
+          false,
+          "Whether histograms prepare a training without noise");
 
   public static final Setting<Integer> VALIDATION_ROUNDS =
-      add(
-          Setting.optional(
-                  "privacy.validation-rounds",
-                  atLeast(0),
-                  "a tenth with dpsgd-table",
-                  "Last rounds, which score the model on held-out records")
-              .otherwise(_ -> 0));
+      addDependent(
+          "privacy.validation-rounds",
+          atLeast(0),
+          "a tenth with dpsgd-table",
+          "Last rounds, which score the model on held-out records",
+          _ -> 0);
 
   public static final Setting<Integer> CALIBRATION_ROUNDS =
-      add(
-          Setting.optional(
-                  "privacy.calibration-rounds",
-                  atLeast(0),
-                  "a sixth with dpsgd-table and data.target",
-                  "Last rounds, which correct the bias of predicted numbers")
-              .otherwise(_ -> 0));
+      addDependent(
+          "privacy.calibration-rounds",
+          atLeast(0),
+          "a sixth with dpsgd-table and data.target",
+          "Last rounds, which correct the bias of predicted numbers",
+          _ -> 0);
 
   public static final Setting<Integer> PARTNER_QUORUM =
-      add(
-          Setting.optional(
-                  "privacy.quorum",
-                  atLeast(MIN_PARTNERS),
-                  "all partners; two thirds with privacy.epsilon",
-                  "Partners whose agents must contribute to a round")
-              .otherwise(Settings::quorum));
+      addDependent(
+          "privacy.quorum",
+          atLeast(MIN_PARTNERS),
+          "all partners; two thirds with privacy.epsilon",
+          "Partners whose agents must contribute to a round",
+          Settings::quorum);
 
   public static final Setting<Long> PARTNER_PATIENCE =
       add(
@@ -354,14 +343,13 @@ public final class Settings {
               .otherwise(Settings::patience));
 
   public static final Setting<Integer> LOCAL_STEPS =
-      add(
-          Setting.optional(
-                  "training.local-steps",
-                  atLeast(1),
-                  "20",
-                  "SGD steps of an agent in a round; by default 5 if the first layer is linear or"
-                      + " unknown")
-              .otherwise(run -> beginsWithConvolution(run) ? 20 : 5));
+      addDependent(
+          "training.local-steps",
+          atLeast(1),
+          "20",
+          "SGD steps of an agent in a round; by default 5 if the first layer is linear or"
+              + " unknown",
+          run -> beginsWithConvolution(run) ? 20 : 5);
 
   public static final Setting<Integer> BATCH =
       add(
@@ -369,123 +357,107 @@ public final class Settings {
               .in("training.batchSize"));
 
   public static final Setting<Double> LEARNING_RATE =
-      add(
-          Setting.optional(
-                  "training.learning-rate",
-                  ABOVE_ZERO,
-                  "0.1",
-                  "Step size in round 0; by default 0.01 with data.target (0.05 with ramps), 0.02 for fine-tuning; with fedavg-table, batch / 100 up to 0.5 (numbers: 0.1)")
-              .otherwise(Settings::learningRate));
+      addDependent(
+          "training.learning-rate",
+          ABOVE_ZERO,
+          "0.1",
+          "Step size in round 0; by default 0.01 with data.target (0.05 with ramps), 0.02 for fine-tuning; with fedavg-table, batch / 100 up to 0.5 (numbers: 0.1)",
+          Settings::learningRate);
 
   public static final Setting<Double> LEARNING_RATE_DECAY =
-      add(
-          Setting.optional(
-                  "training.learning-rate-decay",
-                  FRACTION,
-                  "0.980227",
-                  "Factor on the step size from one round to the next; by default steps shrink to 0.005 (images: by at most 0.98),"
-                      + " or stay as they are if the first layer is linear or unknown, and there are no ramps")
-              .otherwise(Settings::learningRateDecay));
+      addDependent(
+          "training.learning-rate-decay",
+          FRACTION,
+          "0.980227",
+          "Factor on the step size from one round to the next; by default steps shrink to 0.005 (images: by at most 0.98),"
+              + " or stay as they are if the first layer is linear or unknown, and there are no ramps",
+          Settings::learningRateDecay);
 
   public static final Setting<Double> WEIGHT_DECAY =
-      add(
-          Setting.of(
-              "training.weight-decay",
-              number("a number from 0 to 1", x -> x >= 0 && x <= 1),
-              0.0,
-              "Weights shrink by this times the step size per step, at most by a tenth per round;"
-                  + " --data chooses it for tables"));
+      addFixed(
+          "training.weight-decay",
+          number("a number from 0 to 1", x -> x >= 0 && x <= 1),
+          0.0,
+          "Weights shrink by this times the step size per step, at most by a tenth per round;"
+              + " --data chooses it for tables");
 
   public static final Setting<Boolean> CLASS_WEIGHTS =
-      add(
-          Setting.optional(
-                  "training.class-weights",
-                  choice(Map.of("true", true, "false", false)),
-                  "false",
-                  "Whether samples of rare classes count more; by default if data.shares are uneven")
-              .otherwise(run -> DataSettings.areUneven(run)));
+      addDependent(
+          "training.class-weights",
+          BOOLEAN,
+          "false",
+          "Whether samples of rare classes count more; by default if data.shares are uneven",
+          DataSettings::areUneven);
 
   public static final Setting<Double> RANGE =
-      add(
-          Setting.optional(
-                  "privacy.range",
-                  ABOVE_ZERO,
-                  "16 x training.learning-rate; 4 x with fedavg-table, 1000 x with privacy.epsilon",
-                  "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
-              .otherwise(
-                  run ->
-                      (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : DEFAULT_RANGE)
-                          * run.getTraining().getLearningRate()));
+      addDependent(
+          "privacy.range",
+          ABOVE_ZERO,
+          "16 x training.learning-rate; 4 x with fedavg-table, 1000 x with privacy.epsilon",
+          "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate",
+          run ->
+              (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : DEFAULT_RANGE)
+                  * run.getTraining().getLearningRate());
 
   public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
-      add(
-          Setting.of(
-              "training.weights",
-              choice(UpdateWeights.values()),
-              UpdateWeights.EQUAL,
-              "Whether all agents count the same in a round, or by their number of samples"));
+      addFixed(
+          "training.weights",
+          choice(UpdateWeights.values()),
+          UpdateWeights.EQUAL,
+          "Whether all agents count the same in a round, or by their number of samples");
 
   public static final Setting<ServerOptimiser> SERVER_OPTIMISER =
-      add(
-          Setting.optional(
-                  "training.server-optimiser",
-                  choice(ServerOptimiser.values()),
-                  "adam",
-                  "How the server moves the model: plain adds the mean of a round's updates, adam"
-                      + " also uses earlier rounds; by default plain if the first layer is"
-                      + " linear or unknown")
-              .otherwise(
-                  run ->
-                      beginsWithConvolution(run) ? ServerOptimiser.ADAM : ServerOptimiser.PLAIN));
+      addDependent(
+          "training.server-optimiser",
+          choice(ServerOptimiser.values()),
+          "adam",
+          "How the server moves the model: plain adds the mean of a round's updates, adam"
+              + " also uses earlier rounds; by default plain if the first layer is"
+              + " linear or unknown",
+          run -> beginsWithConvolution(run) ? ServerOptimiser.ADAM : ServerOptimiser.PLAIN);
 
   public static final Setting<Double> SERVER_LEARNING_RATE =
-      add(
-          Setting.optional(
-                  "training.server-learning-rate",
-                  ABOVE_ZERO,
-                  "0.03",
-                  "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.02 for tiny (colour: 0.015), 0.01"
-                      + " for fine-tuning, 0.007 with dpsgd (tabular: 0.02)")
-              .otherwise(Settings::serverLearningRate));
+      addDependent(
+          "training.server-learning-rate",
+          ABOVE_ZERO,
+          "0.03",
+          "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.02 for tiny (colour: 0.015), 0.01"
+              + " for fine-tuning, 0.007 with dpsgd (tabular: 0.02)",
+          Settings::serverLearningRate);
 
   public static final Setting<Integer> EVALUATE_EVERY =
-      add(
-          Setting.of(
-              "evaluation.every",
-              atLeast(1),
-              5,
-              "Rounds between two evaluations; the last round is always evaluated"));
+      addFixed(
+          "evaluation.every",
+          atLeast(1),
+          5,
+          "Rounds between two evaluations; the last round is always evaluated");
 
   public static final Setting<EvaluationMode> EVALUATION_MODE =
-      add(
-          Setting.optional(
-                  "evaluation.mode",
-                  choice(EvaluationMode.values()),
-                  "central; federated with an .npz model",
-                  "Who evaluates: the pruning service on a test set, or every agent on its own"
-                      + " hold-out")
-              .otherwise(
-                  run ->
-                      run.getPrivacy() != null || ImportedNetwork.hasLayers(run)
-                          ? EvaluationMode.CENTRAL
-                          : EvaluationMode.FEDERATED));
+      addDependent(
+          "evaluation.mode",
+          choice(EvaluationMode.values()),
+          "central; federated with an .npz model",
+          "Who evaluates: the pruning service on a test set, or every agent on its own"
+              + " hold-out",
+          run ->
+              run.getPrivacy() != null || ImportedNetwork.hasLayers(run)
+                  ? EvaluationMode.CENTRAL
+                  : EvaluationMode.FEDERATED);
 
   public static final Setting<Integer> EVALUATION_PATIENCE =
-      add(
-          Setting.optional(
-                  "evaluation.patience",
-                  atLeast(0),
-                  "15, or a fifth of the rounds; 0 if you change rounds, or give privacy.epsilon",
-                  "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never")
-              .otherwise(_ -> 0));
+      addDependent(
+          "evaluation.patience",
+          atLeast(0),
+          "15, or a fifth of the rounds; 0 if you change rounds, or give privacy.epsilon",
+          "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never",
+          _ -> 0);
 
   public static final Setting<Long> MAX_PARAMETER_BYTES =
-      add(
-          Setting.optional(
-              "pruning.max-parameter-bytes",
-              SettingType.<Long>of("at least 0", Long::valueOf, n -> n >= 0, String::valueOf),
-              "none",
-              "The part of max-size that is left for parameters"));
+      addOptional(
+          "pruning.max-parameter-bytes",
+          SettingType.<Long>of("at least 0", Long::valueOf, n -> n >= 0, String::valueOf),
+          "none",
+          "The part of max-size that is left for parameters");
 
   public static final Setting<String> POLICY =
       add(
@@ -498,36 +470,29 @@ public final class Settings {
               .alwaysShown());
 
   public static final Setting<Integer> RECONFIGURE_EVERY =
-      add(
-          Setting.of(
-              "pruning.reconfigure-every",
-              atLeast(1),
-              25,
-              "Rounds between two mask decisions of prunefl; units cuts at once with 1, and ignores other values"));
+      addFixed(
+          "pruning.reconfigure-every",
+          atLeast(1),
+          25,
+          "Rounds between two mask decisions of prunefl; units cuts at once with 1, and ignores other values");
 
   public static final Setting<Double> MAX_DECREASE =
-      add(
-          Setting.of(
-              "pruning.max-decrease",
-              number("a number from 0 to below 1", x -> x >= 0 && x < 1),
-              0.3,
-              "Share of a layer's weights that a decision in round 0 may remove; measured costs may double it, up to 0.5"));
+      addFixed(
+          "pruning.max-decrease",
+          number("a number from 0 to below 1", x -> x >= 0 && x < 1),
+          0.3,
+          "Share of a layer's weights that a decision in round 0 may remove; measured costs may double it, up to 0.5");
 
   public static final Setting<Double> HALF_LIFE =
-      add(
-          Setting.of(
-              "pruning.half-life",
-              ABOVE_ZERO,
-              10_000.0,
-              "Rounds after which that share has halved"));
+      addFixed(
+          "pruning.half-life", ABOVE_ZERO, 10_000.0, "Rounds after which that share has halved");
 
   public static final Setting<Double> MAX_DENSITY =
-      add(
-          Setting.optional(
-              "pruning.max-density",
-              FRACTION,
-              "none",
-              "Highest density that regrowing weights may reach"));
+      addOptional(
+          "pruning.max-density",
+          FRACTION,
+          "none",
+          "Highest density that regrowing weights may reach");
 
   public static final Setting<Double> DENSITY =
       add(
@@ -554,17 +519,15 @@ public final class Settings {
                           : null));
 
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
-      add(
-          Setting.optional(
-                  "pruning.importance",
-                  choice(ImportanceRounds.values()),
-                  "last-round; every-round in a private run",
-                  "Rounds whose gradients a decision uses")
-              .otherwise(
-                  run ->
-                      run.getPrivacy() == null
-                          ? ImportanceRounds.LAST_ROUND
-                          : ImportanceRounds.EVERY_ROUND));
+      addDependent(
+          "pruning.importance",
+          choice(ImportanceRounds.values()),
+          "last-round; every-round in a private run",
+          "Rounds whose gradients a decision uses",
+          run ->
+              run.getPrivacy() == null
+                  ? ImportanceRounds.LAST_ROUND
+                  : ImportanceRounds.EVERY_ROUND);
 
   public static final Setting<Boolean> INITIAL_PRUNING =
       add(
@@ -632,85 +595,71 @@ public final class Settings {
               .alwaysShown());
 
   public static final Setting<TensorEncoding> DELTA_ENCODING =
-      add(
-          Setting.optional(
-                  "encoding.delta",
-                  DELTA_ENCODINGS,
-                  "bfloat16; int32 in a private run",
-                  "Encoding of updates if encoding.bits is 0")
-              .otherwise(
-                  run ->
-                      run.getPrivacy() == null ? TensorEncoding.BFLOAT16 : TensorEncoding.INT32));
+      addDependent(
+          "encoding.delta",
+          DELTA_ENCODINGS,
+          "bfloat16; int32 in a private run",
+          "Encoding of updates if encoding.bits is 0",
+          run -> run.getPrivacy() == null ? TensorEncoding.BFLOAT16 : TensorEncoding.INT32);
 
   public static final Setting<TensorEncoding> AGGREGATE_ENCODING =
-      add(
-          Setting.optional(
-                  "encoding.aggregate",
-                  SIGNED_ENCODING,
-                  "encoding.delta; float32 in a private run",
-                  "Encoding of aggregates if encoding.bits is 0")
-              .otherwise(
-                  run ->
-                      run.getPrivacy() == null
-                          ? run.getEncoding().getDelta()
-                          : TensorEncoding.FLOAT32));
+      addDependent(
+          "encoding.aggregate",
+          SIGNED_ENCODING,
+          "encoding.delta; float32 in a private run",
+          "Encoding of aggregates if encoding.bits is 0",
+          run -> run.getPrivacy() == null ? run.getEncoding().getDelta() : TensorEncoding.FLOAT32);
 
   public static final Setting<Integer> BITS =
-      add(
-          Setting.optional(
-                  "encoding.bits",
-                  choice(Map.of("0", 0, "8", 8)),
-                  "8; 0 with float32, privacy.epsilon, batch norm, or an .npz model",
-                  "Quantises updates and aggregates to so many bits, private updates to 16; 0: off")
-              .otherwise(_ -> 0));
+      addDependent(
+          "encoding.bits",
+          choice(Map.of("0", 0, "8", 8)),
+          "8; 0 with float32, privacy.epsilon, batch norm, or an .npz model",
+          "Quantises updates and aggregates to so many bits, private updates to 16; 0: off",
+          _ -> 0);
 
   public static final Setting<TensorEncoding> IMPORTANCE_ENCODING =
-      add(
-          Setting.optional(
-                  "encoding.importance",
-                  choice(
-                      TensorEncoding.FLOAT32,
-                      TensorEncoding.BFLOAT16,
-                      TensorEncoding.UFLOAT8,
-                      TensorEncoding.INT32,
-                      TensorEncoding.INT64),
-                  "ufloat8 for prunefl with 8 bits, else encoding.delta; int64 in a private run",
-                  "Encoding of importance from agents")
-              .otherwise(Settings::importanceEncoding));
+      addDependent(
+          "encoding.importance",
+          choice(
+              TensorEncoding.FLOAT32,
+              TensorEncoding.BFLOAT16,
+              TensorEncoding.UFLOAT8,
+              TensorEncoding.INT32,
+              TensorEncoding.INT64),
+          "ufloat8 for prunefl with 8 bits, else encoding.delta; int64 in a private run",
+          "Encoding of importance from agents",
+          Settings::importanceEncoding);
 
   public static final Setting<Boolean> CLIP =
-      add(
-          Setting.of(
-              "training.clip",
-              choice(Map.of("true", true, "false", false)),
-              false,
-              "Whether an open run shortens updates to the median length of their round"));
+      addFixed(
+          "training.clip",
+          BOOLEAN,
+          false,
+          "Whether an open run shortens updates to the median length of their round");
 
   public static final Setting<LongSums> LONG_SUMS =
-      add(
-          Setting.optional(
-                  "training.long-sums",
-                  choice(LongSums.values()),
-                  "take",
-                  "Whether a sum that is far longer than those before is skipped; skip-later trusts the"
-                      + " first under each mask. Private runs skip by default")
-              .otherwise(Settings::defaultLongSums));
+      addDependent(
+          "training.long-sums",
+          choice(LongSums.values()),
+          "take",
+          "Whether a sum that is far longer than those before is skipped; skip-later trusts the"
+              + " first under each mask. Private runs skip by default",
+          Settings::defaultLongSums);
 
   public static final Setting<Integer> CHECKPOINT_EVERY =
-      add(
-          Setting.of(
-              "checkpoint-every",
-              atLeast(1),
-              50,
-              "Rounds between two checkpoints besides those at new masks"));
+      addFixed(
+          "checkpoint-every",
+          atLeast(1),
+          50,
+          "Rounds between two checkpoints besides those at new masks");
 
   public static final Setting<Integer> SHARD_VALUES =
-      add(
-          Setting.of(
-              "shard-values",
-              whole("a whole number from 1 to 4000000", 1, 4_000_000),
-              65_536,
-              "Values per shard. Runs with many agents get smaller shards, so that several aggregators sum them"));
+      addFixed(
+          "shard-values",
+          whole("a whole number from 1 to 4000000", 1, 4_000_000),
+          65_536,
+          "Values per shard. Runs with many agents get smaller shards, so that several aggregators sum them");
 
   /** All that a definition stores, with what only the planner sets. */
   public static final List<Setting<?>> STORED = List.copyOf(DECLARED);
@@ -808,6 +757,25 @@ public final class Settings {
     return isLarge ? Math.min(every, 5) : every;
   }
 
+  private static <T> Setting<T> addFixed(
+      String key, SettingType<T> type, T byDefault, String about) {
+    return add(Setting.of(key, type, byDefault, about));
+  }
+
+  private static <T> Setting<T> addOptional(
+      String key, SettingType<T> type, String byDefault, String about) {
+    return add(Setting.optional(key, type, byDefault, about));
+  }
+
+  private static <T> Setting<T> addDependent(
+      String key,
+      SettingType<T> type,
+      String byDefault,
+      String about,
+      Function<TrainingRun, T> fallback) {
+    return add(Setting.optional(key, type, byDefault, about).otherwise(fallback));
+  }
+
   /** Declares a setting, whose default each algorithm may replace. */
   private static <T> Setting<T> add(Setting<T> general) {
     Setting<T> setting = general.otherwise(run -> ofAlgorithm(general, run).fallback().apply(run));
@@ -839,8 +807,7 @@ public final class Settings {
 
   /** Whether a definition has a group of settings. */
   private static SettingType<Boolean> group(Function<TrainingRun, ?> group) {
-    return SettingType.<Boolean>of(
-            "true or false", Map.of("true", true, "false", false)::get, _ -> true, String::valueOf)
+    return SettingType.<Boolean>of("true or false", BOOLEAN.parser(), String::valueOf)
         .storedAs((isOn, run) -> isOn ? group.apply(run) : Optional.empty(), _ -> "true");
   }
 
@@ -892,11 +859,6 @@ public final class Settings {
         .suiting((name, run) -> !choosesNetwork(run) || Architecture.networks().contains(name));
   }
 
-  /** Lets a definition say how its data are scaled, also if they are not. */
-  public static void completeScaling(TrainingRun run) {
-    DataSettings.completeScaling(run);
-  }
-
   public static Optional<Setting<?>> find(String key) {
     return ALL.stream().filter(setting -> setting.key().equals(key)).findFirst();
   }
@@ -919,10 +881,9 @@ public final class Settings {
   }
 
   /** Number of agents that a round asks. */
-  static int asked(Participation participation) {
-    return participation.getParticipants() == null
-        ? participation.getExpectedAgents()
-        : participation.getParticipants();
+  public static int asked(Participation participation) {
+    return Objects.requireNonNullElse(
+        participation.getParticipants(), participation.getExpectedAgents());
   }
 
   private static Integer participants(Number wanted, TrainingRun run) {

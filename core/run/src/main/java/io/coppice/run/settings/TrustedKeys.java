@@ -25,7 +25,6 @@ final class TrustedKeys {
       SettingType.<List<TrustedKey>>of(
               "a file, or a list of agent ids, each with its public key",
               TrustedKeys::read,
-              _ -> true,
               keys -> keys.size() + " keys")
           .orFile(FILE);
 
@@ -36,7 +35,6 @@ final class TrustedKeys {
                   read(text).stream()
                       .map(partner -> new Partner(partner.getAgentId(), partner.getPublicKey()))
                       .toList(),
-              _ -> true,
               partners -> partners.stream().map(Partner::getName).collect(joining(", ")))
           .orFile(FILE);
 
