@@ -11,6 +11,7 @@ import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.InitialModel;
+import io.coppice.run.model.MaskRecords;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunFollower.Start;
@@ -30,7 +31,6 @@ import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
@@ -163,7 +163,7 @@ final class RunPublisher extends RunWorker {
     float[] parameters = InitialModel.of(log, run);
     Mask initial =
         MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters);
-    MaskPublished mask = mask(0, run.firstRound(), MaskOrigin.INITIAL, initial);
+    MaskPublished mask = MaskRecords.of(run, 0, run.firstRound(), MaskOrigin.INITIAL, initial);
     List<Long> fromStart = Collections.nCopies(writer.partitions(Topic.AGGREGATES), 0L);
     boolean followsFromSeed = run.definition().getModel() == null;
     write(
@@ -185,14 +185,15 @@ final class RunPublisher extends RunWorker {
   private void publishMask(Due round) {
     try (RunContext _ = RunContext.of(run.id(), round.closed.getRound())) {
       MaskPublished published =
-          mask(
+          MaskRecords.of(
+              run,
               follower.fold().maskVersion() + 1,
               round.closed.getRound() + 1,
               round.decision == null ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION,
               round.mask);
       published.setCost(round.cost);
       if (round.decision != null) {
-        addDecision(published, round);
+        round.decision.addTo(published, follower.fold().mask());
       }
       boolean withCheckpoint = needsCheckpoint(published.getEffectiveRound());
       write(published, withCheckpoint ? checkpointUnder(published) : List.of());
@@ -220,11 +221,6 @@ final class RunPublisher extends RunWorker {
         : new Due(round.closed(), decision.mask(), decision, round.cost());
   }
 
-  private void addDecision(MaskPublished published, Due round) {
-    published.setDecision(round.decision.changesSince(follower.fold().mask()));
-    published.setFigures(round.decision.toLog());
-  }
-
   private static String reason(MaskDecisionFigures decision) {
     return decision == null
         ? "initial pruning"
@@ -241,25 +237,18 @@ final class RunPublisher extends RunWorker {
 
   private void publishCheckpoint() {
     ModelFold fold = follower.fold();
-    write(
-        null,
-        Checkpoints.cut(
-            run,
-            fold.nextRound(),
-            fold.maskVersion(),
-            fold.checkpoint(),
-            follower.aggregatePositions()));
+    write(null, checkpoint(fold.nextRound(), fold.maskVersion(), fold.checkpoint()));
     LOG.info("run {}: published a checkpoint before round {}", run.id(), fold.nextRound());
   }
 
   /** The model at the start of the first round under the mask. */
   private List<CheckpointShard> checkpointUnder(MaskPublished published) {
-    return Checkpoints.cut(
-        run,
-        published.getEffectiveRound(),
-        published.getVersion(),
-        follower.fold().checkpointUnder(published),
-        follower.aggregatePositions());
+    float[] values = follower.fold().checkpointUnder(published);
+    return checkpoint(published.getEffectiveRound(), published.getVersion(), values);
+  }
+
+  private List<CheckpointShard> checkpoint(int round, int maskVersion, float[] values) {
+    return Checkpoints.cut(run, round, maskVersion, values, follower.aggregatePositions());
   }
 
   private void write(MaskPublished mask, List<CheckpointShard> checkpoint) {
@@ -282,19 +271,6 @@ final class RunPublisher extends RunWorker {
       newestCheckpointRound = Math.max(newestCheckpointRound, checkpoint.getFirst().getRound());
       checkpointDue = false;
     }
-  }
-
-  private MaskPublished mask(int version, int effectiveRound, MaskOrigin origin, Mask mask) {
-    return MaskPublished.newBuilder()
-        .setRunId(run.id())
-        .setVersion(version)
-        .setEffectiveRound(effectiveRound)
-        .setOrigin(origin)
-        .setLayers(LogTensors.toLog(mask))
-        .setActiveParameters(mask.activeParameters())
-        .setDensity(mask.density())
-        .setDigest(ByteBuffer.allocate(0))
-        .build();
   }
 
   private static String percent(Mask mask) {

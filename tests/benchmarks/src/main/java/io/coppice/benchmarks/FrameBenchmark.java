@@ -5,6 +5,7 @@ import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.OrtSession.SessionOptions;
+import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.engine.CpuClock;
 import io.coppice.engine.KernelPolicy;
@@ -35,11 +36,8 @@ public final class FrameBenchmark {
     int batch = args.length > 1 ? Integer.parseInt(args[1]) : 1;
     LayerStack stack = file.architecture().stack();
     Shape in = stack.input();
-    float[] pictures = new float[batch * in.size()];
     Random random = new Random(0);
-    for (int i = 0; i < pictures.length; i++) {
-      pictures[i] = random.nextFloat();
-    }
+    float[] pictures = Numbers.floats(batch * in.size(), _ -> random.nextFloat());
     long[] shape = {batch, in.channels(), in.height(), in.width()};
     OrtEnvironment runtime = OrtEnvironment.getEnvironment();
     try (SessionOptions options = new SessionOptions()) {

@@ -19,7 +19,7 @@ import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.Settings;
+import io.coppice.run.model.MaskRecords;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
@@ -85,13 +85,7 @@ final class GeneratedRun implements AutoCloseable {
     this.key = key;
     this.real = real;
     serdes = log.serdes();
-    run =
-        define(
-            log,
-            id,
-            given.get(Settings.PRIVACY).orElseThrow()
-                ? LocalPartners.join(given, _ -> key)
-                : given);
+    run = define(log, id, given.isPrivate() ? LocalPartners.join(given, _ -> key) : given);
     basis = basis(run);
     int count = run.definition().getParticipation().getExpectedAgents();
     agents =
@@ -192,8 +186,14 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   private void send(UpdateSubmitted submission, UpdateRecords.Encoder encoder) {
+    signed(run, submission, key, encoder).send(writer, serdes);
+  }
+
+  /** The records of an update with all parameters. */
+  static UpdateRecords signed(
+      TrainingPlan run, UpdateSubmitted submission, KeyPair key, UpdateRecords.Encoder encoder) {
     UpdateShape shape = new UpdateShape(run.shards(), run.layout().size(), 0);
-    UpdateRecords.of(run, shape, submission, encoder, key.getPrivate()).send(writer, serdes);
+    return UpdateRecords.of(run, shape, submission, encoder, key.getPrivate());
   }
 
   @Override
@@ -231,18 +231,7 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   private static MaskPublished fullMask(TrainingPlan run) {
-    Mask full = Mask.full(run.layout());
-    MaskPublished mask =
-        MaskPublished.newBuilder()
-            .setRunId(run.id())
-            .setVersion(0)
-            .setEffectiveRound(0)
-            .setOrigin(MaskOrigin.INITIAL)
-            .setLayers(LogTensors.toLog(full))
-            .setActiveParameters(full.activeParameters())
-            .setDensity(1)
-            .setDigest(ByteBuffer.allocate(0))
-            .build();
+    MaskPublished mask = MaskRecords.of(run, 0, 0, MaskOrigin.INITIAL, Mask.full(run.layout()));
     mask.setDigest(ContentDigest.of(mask));
     return mask;
   }
@@ -252,12 +241,7 @@ final class GeneratedRun implements AutoCloseable {
     Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
     UpdateSubmitted submission = submission(run, basis.getFirstRound(), agent);
     submission.setBasis(basis);
-    return UpdateRecords.of(
-        run,
-        new UpdateShape(run.shards(), delta.length, 0),
-        submission,
-        (kind, shard, from, count) -> encoding.encode(delta, from, count),
-        key.getPrivate());
+    return signed(run, submission, key, (_, _, from, count) -> encoding.encode(delta, from, count));
   }
 
   static UpdateSubmitted submission(TrainingPlan run, int round, String agent) {

@@ -1,9 +1,12 @@
 package io.coppice.benchmarks;
 
 import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.protocol.UpdateShape;
+import io.coppice.planner.Plan;
+import io.coppice.planner.Purpose;
+import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.RunKeys;
@@ -17,7 +20,6 @@ import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -56,19 +58,14 @@ public class KeeperBenchmark {
 
   @Setup
   public void submit() {
-    run =
-        TrainingPlan.of(
-            LocalPartners.join(
-                    new Overrides()
-                        .set("privacy=true")
-                        .set("model.network=lenet5")
-                        .set("agents.expected=" + AGENTS),
-                    _ -> identity)
-                .complete()
-                .setRunId("benchmark")
-                .setCreatedAt(Instant.now())
-                .build(),
-            0);
+    Overrides given =
+        new Overrides()
+            .set("privacy=true")
+            .set("model.network=lenet5")
+            .set("agents.expected=" + AGENTS);
+    Plan plan =
+        RunPlanner.plan(LocalPartners.join(given, _ -> identity), Facts.of(Purpose.EXPERIMENT));
+    run = TrainingPlan.of(plan.named("benchmark"), 0);
     for (String keeper : run.keepers()) {
       keys.put(keeper, RunKeys.create());
       published.put(keeper, keys.get(keeper).publish(run, keeper, identity.getPrivate()));
@@ -79,13 +76,9 @@ public class KeeperBenchmark {
       Blinder blinder = new Blinder(run, published, 0, id);
       UpdateSubmitted submission = GeneratedRun.submission(run, 0, id);
       submission.setBlinding(new Blinding(ByteBuffer.allocate(32), blinder.encapsulations()));
-      UpdateRecords records =
-          UpdateRecords.of(
-              run,
-              new UpdateShape(run.shards(), delta.length, 0),
-              submission,
-              (kind, shard, from, count) -> blinder.blind(kind, shard, delta, from, count),
-              identity.getPrivate());
+      UpdateRecords.Encoder encoder =
+          (kind, shard, from, count) -> blinder.blind(kind, shard, delta, from, count);
+      UpdateRecords records = GeneratedRun.signed(run, submission, identity, encoder);
       submissions.add(submission);
       update = records.shards().getFirst().getValues();
     }

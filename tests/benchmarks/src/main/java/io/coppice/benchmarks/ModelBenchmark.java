@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
 import io.coppice.data.Dataset;
@@ -92,10 +93,7 @@ public class ModelBenchmark {
     samples.copySample(0, sample, 0);
     logits = new float[architecture.classes()];
 
-    importance = new float[model.length];
-    for (int i = 0; i < model.length; i++) {
-      importance[i] = model[i] * model[i];
-    }
+    importance = Numbers.floats(model.length, i -> model[i] * model[i]);
     cost = new CostModel("equal", 0, 1e-6, new double[mask.keptPerLayer().length]);
   }
 

@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
@@ -78,7 +79,9 @@ public final class RelayLoad {
         ClusterConfig cluster = EmbeddedCluster.start(Path.of(arguments[1]), 0, 0, SIZING).config();
         System.out.println(cluster.bootstrapServers() + " " + cluster.registryUrl());
       }
-      case "relay" -> new CommandLine(new RelayProgram()).execute(tail(arguments));
+      case "relay" ->
+          new CommandLine(new RelayProgram())
+              .execute(Arrays.copyOfRange(arguments, 1, arguments.length));
       default -> {
         System.out.println(
             "agents  way     part    CPU ms per agent and round  memory MB  s per round");
@@ -94,10 +97,6 @@ public final class RelayLoad {
         System.exit(0);
       }
     }
-  }
-
-  private static String[] tail(String... arguments) {
-    return List.of(arguments).subList(1, arguments.length).toArray(String[]::new);
   }
 
   private static void measure(Load size, boolean isRelayed) throws Exception {
@@ -201,10 +200,7 @@ public final class RelayLoad {
 
   /** Starts a relay. Returns each agent's way through it. */
   private List<ClusterConfig> joinCoalition() throws Exception {
-    int port;
-    try (ServerSocket free = new ServerSocket(0)) {
-      port = free.getLocalPort();
-    }
+    int port = freePort();
     Files.createFile(directory.resolve("record-cache")); // or all agents would share one cache
     Path home = directory.resolve("coalition");
     measured.add(
@@ -231,13 +227,7 @@ public final class RelayLoad {
     for (int agent = 0; agent < agents; agent++) {
       String partner = name(agent);
       Invitation invitation = coalition.invite(partner);
-      Membership member =
-          new Membership(
-              invitation.address(),
-              partner,
-              directory.resolve("key.pem"),
-              invitation.certificate(),
-              Optional.empty());
+      Membership member = membership(invitation, directory);
       if (agent == 0) { // waits until the relay listens, which redeeming does not
         new RelayClient(member).askAsStranger("GET", "/v1/challenge", new byte[0]);
       }
@@ -245,6 +235,23 @@ public final class RelayLoad {
       ways.add(member.cluster());
     }
     return ways;
+  }
+
+  static int freePort() throws IOException {
+    try (ServerSocket free = new ServerSocket(0)) {
+      return free.getLocalPort();
+    }
+  }
+
+  /** The membership of an invited partner whose key is in a directory. */
+  static Membership membership(Invitation invitation, Path home) {
+    Path key = home.resolve("key.pem");
+    return new Membership(
+        invitation.address(),
+        invitation.partner(),
+        key,
+        invitation.certificate(),
+        Optional.empty());
   }
 
   private void takePart(TrainingPlan run, String id, ClusterConfig way, Semaphore joining) {

@@ -5,7 +5,6 @@ import io.coppice.common.Preconditions;
 import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.model.Mask;
 import io.coppice.planner.LocalPartners;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.protocol.privacy.FixedPoint;
@@ -19,6 +18,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.MaskRecords;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -103,7 +103,7 @@ final class SimulatedRun {
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     Decider decider = policy.begin(run);
     float[] initial = run.initialParameters();
-    fold.onMask(mask(0, policy.initialMask(run, initial)).build());
+    fold.onMask(mask(0, policy.initialMask(run, initial)));
     fold.restore(0, 0, initial);
     for (int round = 0; round <= run.lastRound(); round++) {
       List<ClientUpdate> updates = new ArrayList<>();
@@ -124,11 +124,9 @@ final class SimulatedRun {
       }
       if (run.newMaskAfter(round)) {
         PruningDecision decision = decider.decide(folded.outcome(run));
-        fold.onMask(
-            mask(round + 1, decision.mask())
-                .setDecision(decision.changesSince(fold.mask()))
-                .setFigures(decision.toLog())
-                .build());
+        MaskPublished next = mask(round + 1, decision.mask());
+        decision.addTo(next, fold.mask());
+        fold.onMask(next);
       }
       fold.validation().ifPresent(validation::take);
       models.add(fold.model());
@@ -212,15 +210,8 @@ final class SimulatedRun {
         .build();
   }
 
-  private MaskPublished.Builder mask(int round, Mask mask) {
-    return MaskPublished.newBuilder()
-        .setRunId(run.id())
-        .setVersion(run.maskVersionIn(round))
-        .setEffectiveRound(round)
-        .setOrigin(round == 0 ? MaskOrigin.INITIAL : MaskOrigin.RECONFIGURATION)
-        .setLayers(LogTensors.toLog(mask))
-        .setActiveParameters(mask.activeParameters())
-        .setDensity(mask.density())
-        .setDigest(NO_DIGEST);
+  private MaskPublished mask(int round, Mask mask) {
+    MaskOrigin origin = round == 0 ? MaskOrigin.INITIAL : MaskOrigin.RECONFIGURATION;
+    return MaskRecords.of(run, run.maskVersionIn(round), round, origin, mask);
   }
 }

@@ -3,11 +3,14 @@ package io.coppice.benchmarks;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.Partitioners;
+import io.coppice.data.source.Datasets;
+import io.coppice.data.source.Split;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.Scores;
 import io.coppice.partner.models.Personalisation;
 import io.coppice.run.TrainingPlan;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,14 +28,13 @@ import java.util.stream.IntStream;
 record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
 
   /**
-   * @param train with a column {@code site}, as it was read
-   * @param test likewise
+   * @param table has training and test rows, each with a column {@code site}
    * @param maxRows each site uses at most this many of its rows, evenly spaced
    */
-  static SiteScores of(
-      TrainingPlan run, TrainedModel common, Dataset train, Dataset test, int maxRows) {
+  static SiteScores of(TrainingPlan run, TrainedModel common, Path table, int maxRows) {
+    Dataset train = Datasets.open(table, Split.TRAIN);
     Map<String, int[]> trainRows = Partitioners.parse("by:site").sites(train);
-    Dataset tested = run.preprocess(test);
+    Dataset tested = run.preprocess(Datasets.open(table, Split.TEST));
     Map<String, int[]> testRows = Partitioners.parse("by:site").sites(tested);
     int width = run.architecture().classes();
     float[] alone = new float[tested.size() * width];

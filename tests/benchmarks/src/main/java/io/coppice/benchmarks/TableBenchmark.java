@@ -200,16 +200,7 @@ public final class TableBenchmark implements Callable<Integer> {
 
   private Map<Integer, SiteScores> sites(TrainingPlan run, TrainedModel common, Path table) {
     return siteRows.stream()
-        .collect(
-            Collectors.toMap(
-                rows -> rows,
-                rows ->
-                    SiteScores.of(
-                        run,
-                        common,
-                        Datasets.open(table, Split.TRAIN),
-                        Datasets.open(table, Split.TEST),
-                        rows)));
+        .collect(Collectors.toMap(rows -> rows, rows -> SiteScores.of(run, common, table, rows)));
   }
 
   /** The settings of a demo in which each agent is a partner with a keeper. */

@@ -14,6 +14,7 @@ import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.view.TrainedModels;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -58,19 +59,7 @@ record TableScore(
     TrainingPlan run = result.run();
     RunModel last = result.model();
     TrainedModel rounded =
-        DeviceBudget.of(run.definition())
-            .rounded(
-                new TrainedModel(
-                    run.id(),
-                    last.round(),
-                    last.maskVersion(),
-                    run.architecture(),
-                    run.loss(),
-                    run.dataSpec(),
-                    last.mask(),
-                    last.parameters(),
-                    "",
-                    run.logitOffsets()));
+        DeviceBudget.of(run.definition()).rounded(TrainedModels.of(run, last, run.dataSpec(), ""));
     TrainedModel model = CompactModel.of(rounded);
     try (Evaluator evaluator = run.evaluator()) {
       Metrics metrics =

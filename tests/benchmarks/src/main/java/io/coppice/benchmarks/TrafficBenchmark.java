@@ -15,7 +15,6 @@ import io.coppice.protocol.relay.Membership;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
-import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Topic;
@@ -24,7 +23,6 @@ import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +32,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.apache.commons.io.FileUtils;
@@ -190,7 +187,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
       List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.AGGREGATES, Topic.METRICS)
           .forEach(reader::followFromStart);
       start(way, agent, "agent", "--id=" + agent, "--data=" + data);
-      if (given.get(Settings.PRIVACY).orElseThrow()) {
+      if (given.isPrivate()) {
         reader.followFromStart(Topic.SUBMISSIONS);
         Path partners = directory.resolve("partners.txt");
         Files.write(
@@ -255,22 +252,13 @@ public final class TrafficBenchmark implements Callable<Integer> {
     /** Each part gets a relay of its own, because the relay's address must be the counted one. */
     private CountedPort throughRelay(String partner, Path home, List<String> command)
         throws IOException {
-      int listening;
-      try (ServerSocket free = new ServerSocket(0)) {
-        listening = free.getLocalPort();
-      }
+      int listening = RelayLoad.freePort();
       CountedPort port = keep(new CountedPort(listening));
       Coalition coalition = Coalition.in(home.resolve("coalition"), port.address());
       Endpoint endpoint = Endpoint.open(coalition, listening);
       keep(new RelayServer(log, coalition.partners(), endpoint, new SimpleMeterRegistry()));
       Invitation invitation = coalition.invite(partner);
-      Membership member =
-          new Membership(
-              invitation.address(),
-              partner,
-              home.resolve("key.pem"),
-              invitation.certificate(),
-              Optional.empty());
+      Membership member = RelayLoad.membership(invitation, home);
       invitation.redeem(member, Voucher.agentOf(partner, key));
       port.up.set(0);
       port.down.set(0);

@@ -2,6 +2,7 @@ package io.coppice.run.policy;
 
 import io.coppice.common.model.Mask;
 import io.coppice.schemas.MaskDecisionFigures;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PolicyFigure;
 import java.util.Arrays;
 import java.util.List;
@@ -36,6 +37,12 @@ public record PruningDecision(
 
   public PruningDecision with(Map<String, Double> more) {
     return new PruningDecision(mask, decrease, objectiveBefore, objectiveAfter, stopReason, more);
+  }
+
+  /** Writes this decision into the record of its mask, which replaces the mask {@code before}. */
+  public void addTo(MaskPublished published, Mask before) {
+    published.setDecision(changesSince(before));
+    published.setFigures(toLog());
   }
 
   /** The figures for a record, in order of their names. */

@@ -21,16 +21,23 @@ public final class TrainedModels {
    */
   public static TrainedModel of(EventLog log, TrainingPlan run, RunModel model) {
     DataSpec data = run.dataSpec();
+    DataSpec known = hasCountedShares(log, run) ? data : data.with(data.classes(), List.of());
+    List<String> guarantee = PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).ofModel();
+    return of(run, model, known, String.join(" ", guarantee));
+  }
+
+  /** Like the other method, for a run without a log. */
+  public static TrainedModel of(TrainingPlan run, RunModel model, DataSpec data, String guarantee) {
     return new TrainedModel(
         run.id(),
         model.round(),
         model.maskVersion(),
         run.architecture(),
         run.loss(),
-        hasCountedShares(log, run) ? data : data.with(data.classes(), List.of()),
+        data,
         model.mask(),
         model.parameters(),
-        String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).ofModel()),
+        guarantee,
         run.logitOffsets());
   }
 
