@@ -54,7 +54,7 @@ public final class Overrides {
    * @param place start of messages about it, such as the line in a file
    * @param name the setting as the user wrote it
    */
-  private record Source(JsonNode json, String place, String name) {
+  record Source(JsonNode json, String place, String name) {
     String refusal(String allowed) {
       return "%s%s is %s; it must be %s.".formatted(place, name, RunFile.text(json), allowed);
     }
@@ -84,18 +84,16 @@ public final class Overrides {
   }
 
   Overrides file(String text, Path file) {
-    Map<String, RunFile.Value> values = RunFile.parse(text, file, problems);
-    RunFile.Value origin = values.remove(ORIGIN);
+    Map<String, Source> values = RunFile.parse(text, file, problems);
+    Source origin = values.remove(ORIGIN);
     if (origin != null) {
       switch (RunFile.text(origin.json())) {
         case "rows" -> fileFromRows = Optional.of(file);
         case "public" -> {}
-        default ->
-            problems.add(
-                new Source(origin.json(), origin.place(), ORIGIN).refusal("rows or public"));
+        default -> problems.add(origin.refusal("rows or public"));
       }
     }
-    values.forEach((key, value) -> set(key, new Source(value.json(), value.place(), key)));
+    values.forEach(this::set);
     return this;
   }
 

@@ -8,13 +8,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.common.user.UserError;
 import io.coppice.data.PlainYaml;
+import io.coppice.planner.Overrides.Source;
 import io.coppice.run.settings.Settings;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,17 +35,13 @@ import org.yaml.snakeyaml.nodes.Tag;
  */
 final class RunFile {
 
-  /**
-   * @param place file, line and column, as the start of a message
-   */
-  record Value(JsonNode json, String place) {}
-
   private final Path file;
-  private final Map<String, Value> values = new LinkedHashMap<>();
-  private final List<String> problems = new ArrayList<>();
+  private final Map<String, Source> values = new LinkedHashMap<>();
+  private final List<String> problems;
 
-  private RunFile(Path file) {
+  private RunFile(Path file, List<String> problems) {
     this.file = file;
+    this.problems = problems;
   }
 
   /**
@@ -53,10 +49,9 @@ final class RunFile {
    *
    * @param file name for messages; relative paths start in its directory
    */
-  static Map<String, Value> parse(String text, Path file, List<String> problems) {
-    RunFile reader = new RunFile(file);
+  static Map<String, Source> parse(String text, Path file, List<String> problems) {
+    RunFile reader = new RunFile(file, problems);
     reader.compose(text);
-    problems.addAll(reader.problems);
     return reader.values;
   }
 
@@ -124,7 +119,7 @@ final class RunFile {
       return;
     }
     String place = place(node.getStartMark());
-    if (values.putIfAbsent(key, new Value(located(key, value), place)) != null) {
+    if (values.putIfAbsent(key, new Source(located(key, value), place, key)) != null) {
       problems.add(place + key + " is given twice.");
     }
   }
@@ -149,10 +144,9 @@ final class RunFile {
       }
       case MappingNode group -> {
         ObjectNode values = JsonNodeFactory.instance.objectNode();
-        group
-            .getValue()
-            .forEach(
-                entry -> values.set(text(json(entry.getKeyNode())), json(entry.getValueNode())));
+        for (NodeTuple entry : group.getValue()) {
+          values.set(text(json(entry.getKeyNode())), json(entry.getValueNode()));
+        }
         yield values;
       }
       case ScalarNode scalar when !node.getTag().equals(Tag.NULL) && !scalar.getValue().isBlank() ->
