@@ -28,6 +28,8 @@ import java.util.Optional;
  */
 public record Assessment(Level level, String text) {
 
+  private static final Assessment FINE = new Assessment(Level.FINE, "");
+
   private static final String ADVICE =
       " Check the settings and the partners' data. An audit only proves that the sums are right.";
 
@@ -57,10 +59,8 @@ public record Assessment(Level level, String text) {
 
   /** Judges a run. Before its end, only skipped sums and outages are told. */
   public static Assessment of(RunView run) {
-    Assessment tested = withSize(run, ofModel(run));
     Assessment model =
-        new Assessment(
-            tested.level, (tested.text + " " + run.outages().summary().orElse("")).strip());
+        withSize(run, ofModel(run)).and(Level.FINE, run.outages().summary().orElse(""));
     List<String> rounds = run.skipped().stream().map(String::valueOf).toList();
     if (rounds.isEmpty()) {
       return model;
@@ -85,7 +85,7 @@ public record Assessment(Level level, String text) {
     if (run.finished().isEmpty()
         || run.lastClosedRound() < 0
         || !run.run().algorithm().trainsNetwork()) {
-      return new Assessment(Level.FINE, "");
+      return FINE;
     }
     Assessment tested = ofTests(run);
     Optional<Assessment> validated = ofValidation(run, tested.level != Level.UNTESTED);
@@ -95,9 +95,12 @@ public record Assessment(Level level, String text) {
     if (run.newestVerdict().isEmpty()) {
       return validated.get();
     }
-    return new Assessment(
-        Collections.max(List.of(tested.level, validated.get().level)),
-        (tested.text + " " + validated.get().text).strip());
+    return tested.and(validated.get().level, validated.get().text);
+  }
+
+  /** Adds a finding. The worse level counts. */
+  private Assessment and(Level other, String more) {
+    return new Assessment(Collections.max(List.of(level, other)), (text + " " + more).strip());
   }
 
   /** Empty if the partners have not validated the result. */
@@ -132,11 +135,7 @@ public record Assessment(Level level, String text) {
         .map(
             score ->
                 regression(run, score)
-                    .orElseGet(
-                        () ->
-                            isTested
-                                ? new Assessment(Level.FINE, "")
-                                : againstGuessing(curve, score)));
+                    .orElseGet(() -> isTested ? FINE : againstGuessing(curve, score)));
   }
 
   /**
@@ -205,7 +204,7 @@ public record Assessment(Level level, String text) {
       return againstGuessing(curve, score);
     }
     return score.error() + 2 * score.standardError() < 1
-        ? new Assessment(Level.FINE, "")
+        ? FINE
         : new Assessment(
             Level.UNVALIDATED,
             "The model may be no better than guessing: %s, where guessing has 1. Test it before you rely on it."
@@ -235,7 +234,7 @@ public record Assessment(Level level, String text) {
             "The run diverged or overfitted: %s. Its best model is from round %d.%s"
                 .formatted(
                     change("validation error", best.error(), last.error()), best.round(), ADVICE))
-        : new Assessment(Level.FINE, "");
+        : FINE;
   }
 
   private static Assessment ofTests(RunView run) {
@@ -249,17 +248,12 @@ public record Assessment(Level level, String text) {
     }
     Assessment overall = of(run.comparableStart(), best, last, run.testedRounds().size());
     if (overall.level == Level.USELESS && cropsPhotos(run.run())) {
-      return new Assessment(
+      return overall.and(
           Level.USELESS,
-          overall.text
-              + " It sees only the middle of each photo; if the classes differ at the sides, add --set data.pictures.fit=stretch.");
+          "It sees only the middle of each photo; if the classes differ at the sides, add --set data.pictures.fit=stretch.");
     }
     return harmOfPruning(run, best)
-        .map(
-            harm ->
-                new Assessment(
-                    overall.isWarning() ? overall.level : Level.OVERPRUNED,
-                    (overall.text + " " + harm).strip()))
+        .map(harm -> overall.and(Level.OVERPRUNED, harm))
         .orElse(overall);
   }
 
@@ -353,7 +347,7 @@ public record Assessment(Level level, String text) {
     }
     return best.round() < 0
         ? new Assessment(Level.NO_GAIN, "No round improved the model" + fall(best, last) + kept)
-        : new Assessment(Level.FINE, "");
+        : FINE;
   }
 
   private static String figures(MetricsSummary verdict) {
