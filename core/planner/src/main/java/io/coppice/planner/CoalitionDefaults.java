@@ -99,18 +99,13 @@ final class CoalitionDefaults {
   }
 
   static List<String> keepers(RunDraft draft) {
-    return draft
-        .get(KEEPERS)
-        .orElseGet(
-            () ->
-                defaultKeepers(
-                    draft.facts().members().map(Facts.Members::names).orElse(List.of()),
-                    draft.facts().previous().map(Facts.Previous::latest)));
+    return draft.get(KEEPERS).orElseGet(() -> defaultKeepers(draft.facts()));
   }
 
   /** A series keeps its keepers, because owners have agreed to them. */
-  private static List<String> defaultKeepers(
-      List<String> partners, Optional<TrainingPlan> earlier) {
+  private static List<String> defaultKeepers(Facts facts) {
+    List<String> partners = facts.members().map(Facts.Members::names).orElse(List.of());
+    Optional<TrainingPlan> earlier = facts.previous().map(Facts.Previous::latest);
     return earlier
         .filter(run -> run.keepers().size() < run.partners().size())
         .map(run -> partners.stream().filter(run.keepers()::contains).toList())

@@ -50,14 +50,10 @@ final class FineTuning {
       return;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(AGENTS);
+    int classes = run.getArchitecture().getClasses();
     boolean keepsTask =
-        draft
-            .facts()
-            .previous()
-            .filter(
-                previous ->
-                    CLASSES.is(previous.source().definition(), run.getArchitecture().getClasses()))
-            .isPresent();
+        draft.facts().previous().stream()
+            .anyMatch(previous -> CLASSES.is(previous.source().definition(), classes));
     if (suits(run) && (keepsTask || isExported(run))) {
       DEFAULTS.stream()
           .filter(choice -> draft.ofAlgorithm(choice.setting()).isEmpty())

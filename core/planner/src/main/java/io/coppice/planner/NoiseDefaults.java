@@ -62,25 +62,15 @@ public final class NoiseDefaults {
         && draft.given().get(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME);
   }
 
-  /** Whether a definition trains as these defaults do. */
-  static boolean areIn(TrainingRun run) {
-    return TableDpSgd.isOf(run);
-  }
-
   /** Chooses algorithm and network of a draft that these defaults {@link #suit}. */
   static void chooseTraining(RunDraft draft) {
     draft.choose(TABLE_DP_SGD);
     draft.choose(NETWORK, SHALLOW, "each weight gets noise, so fewer are better");
-    draft
-        .facts()
-        .histograms()
-        .filter(found -> found.people() < FOR_HIDDEN_LAYER * found.noise())
-        .ifPresent(
-            found ->
-                draft.choose(
-                    NETWORK,
-                    "logistic",
-                    "about %,d people are too few for a hidden layer".formatted(found.people())));
+    TableHistograms.Result found = draft.facts().histograms().orElse(null);
+    if (found != null && found.people() < FOR_HIDDEN_LAYER * found.noise()) {
+      String why = "about %,d people are too few for a hidden layer".formatted(found.people());
+      draft.choose(NETWORK, "logistic", why);
+    }
   }
 
   /** Whether a run with noise can afford histograms of a table. */
@@ -168,7 +158,7 @@ public final class NoiseDefaults {
    */
   static void continuing(RunDraft draft, TrainingPlan earlier) {
     TrainingRun run = earlier.definition();
-    boolean wasTable = areIn(run);
+    boolean wasTable = TableDpSgd.isOf(run);
     boolean isTable =
         !earlier.hasDifferentialPrivacy()
             && ImportedNetwork.isBuiltIn(run)

@@ -81,13 +81,10 @@ public record Plan(
     List<Reason> shown = reasons.stream().filter(reason -> reason.origin() == origin).toList();
     if (!shown.isEmpty()) {
       out.printf("%n%s:%n", title);
-      shown.forEach(
-          choice ->
-              out.printf(
-                  "  %-" + width + "s %-9s (%s)%n",
-                  choice.setting(),
-                  choice.value(),
-                  choice.why()));
+      for (Reason reason : shown) {
+        out.printf(
+            "  %-" + width + "s %-9s (%s)%n", reason.setting(), reason.value(), reason.why());
+      }
       out.println();
       out.flush();
     }

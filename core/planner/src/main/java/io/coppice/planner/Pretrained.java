@@ -192,17 +192,15 @@ final class Pretrained {
 
   /** A file does not say what it was trained with, and a wrong guess only lowers the accuracy. */
   private static String aboutPixels(PixelScaling scaling) {
-    String how =
-        scaling.equals(PixelScaling.IMAGENET)
-            ? "are scaled as for ImageNet"
-            : scaling.isNone()
-                ? "go from 0 to 1"
-                : scaling.equals(PixelScaling.bytes(scaling.means().size()))
-                    ? "go from 0 to 255"
-                    : "";
-    return how.isEmpty()
-        ? ""
-        : " Pixels %s; data.means and data.deviations change that.".formatted(how);
+    String sentence = " Pixels %s; data.means and data.deviations change that.";
+    if (scaling.equals(PixelScaling.IMAGENET)) {
+      return sentence.formatted("are scaled as for ImageNet");
+    }
+    if (scaling.isNone()) {
+      return sentence.formatted("go from 0 to 1");
+    }
+    boolean areBytes = scaling.equals(PixelScaling.bytes(scaling.means().size()));
+    return areBytes ? sentence.formatted("go from 0 to 255") : "";
   }
 
   /** Says how much of the user's network a cut cannot reach. */

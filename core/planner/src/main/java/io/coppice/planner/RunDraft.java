@@ -245,30 +245,22 @@ final class RunDraft {
       return Optional.of(
           new Plan.Reason(setting, choice.text(), Plan.Origin.PLANNER, choice.reason()));
     }
-    return setting
-        .text(run)
-        .map(
-            value -> {
-              if (given.has(setting)) {
-                return new Plan.Reason(setting, value, Plan.Origin.USER, "you have set it");
-              }
-              if (continues() && content(setting).isPresent()) {
-                return new Plan.Reason(
-                    setting, value, Plan.Origin.EARLIER_RUN, "as in the earlier run");
-              }
-              return ofAlgorithm(setting)
-                  .map(
-                      choice ->
-                          new Plan.Reason(setting, value, Plan.Origin.ALGORITHM, choice.reason()))
-                  .orElseGet(
-                      () ->
-                          new Plan.Reason(
-                              setting,
-                              value,
-                              Plan.Origin.DEFAULT,
-                              setting.isIn("data") && facts.data().isPresent()
-                                  ? "it follows from the data"
-                                  : "the default is " + setting.byDefault()));
-            });
+    return setting.text(run).map(value -> reason(setting, value));
+  }
+
+  private Plan.Reason reason(Setting<?> setting, String value) {
+    if (given.has(setting)) {
+      return new Plan.Reason(setting, value, Plan.Origin.USER, "you have set it");
+    }
+    if (continues() && content(setting).isPresent()) {
+      return new Plan.Reason(setting, value, Plan.Origin.EARLIER_RUN, "as in the earlier run");
+    }
+    String why =
+        setting.isIn("data") && facts.data().isPresent()
+            ? "it follows from the data"
+            : "the default is " + setting.byDefault();
+    return ofAlgorithm(setting)
+        .map(choice -> new Plan.Reason(setting, value, Plan.Origin.ALGORITHM, choice.reason()))
+        .orElse(new Plan.Reason(setting, value, Plan.Origin.DEFAULT, why));
   }
 }

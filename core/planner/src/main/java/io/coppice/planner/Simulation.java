@@ -15,6 +15,7 @@ import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * Data that one process shares among its agents.
@@ -84,17 +85,11 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
               sites.size(),
               shares));
     }
-    if (draft.isPrivate() && sites.size() > DefinitionRules.MAX_KEEPERS) {
+    Optional<Facts.Members> members = draft.facts().members();
+    if (draft.isPrivate() && sites.size() > DefinitionRules.MAX_KEEPERS && members.isPresent()) {
       // A coalition of these sites has few keepers, even if they share ten agents here.
-      draft
-          .facts()
-          .members()
-          .ifPresent(
-              members ->
-                  draft.choose(
-                      Settings.KEEPERS,
-                      members.names().subList(0, CoalitionDefaults.DEFAULT_KEEPERS),
-                      "as with so many partners"));
+      List<String> keepers = members.get().names().subList(0, CoalitionDefaults.DEFAULT_KEEPERS);
+      draft.choose(Settings.KEEPERS, keepers, "as with so many partners");
     }
     if (draft.isPrivate() && shares < DefinitionRules.MIN_PARTNERS) {
       draft.derive(AGENTS, DefinitionRules.MIN_PARTNERS, "the minimum of a private run");

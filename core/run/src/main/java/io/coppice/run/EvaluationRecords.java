@@ -107,16 +107,12 @@ public final class EvaluationRecords {
    */
   private static boolean fits(TrainingPlan run, RoundEvaluated evaluated) {
     try {
-      return answers(evaluated)
-          .map(
-              answers ->
-                  switch (answers) {
-                    case Metrics _ when !run.hasLayers() -> true;
-                    case ClassMetrics classes ->
-                        classes.samples().size() == run.dataSpec().classes().size();
-                    case NumberMetrics _ -> run.dataSpec().target().isPresent();
-                  })
-          .orElse(true);
+      return switch (answers(evaluated).orElse(null)) {
+        case null -> true;
+        case Metrics _ when !run.hasLayers() -> true;
+        case ClassMetrics classes -> classes.samples().size() == run.dataSpec().classes().size();
+        case NumberMetrics _ -> run.dataSpec().target().isPresent();
+      };
     } catch (IllegalArgumentException e) {
       return false;
     }

@@ -73,15 +73,7 @@ public final class LogData {
               column.getFill() == null
                   ? OptionalDouble.empty()
                   : OptionalDouble.of(column.getFill()),
-              Optional.ofNullable(column.getRamps())
-                  .map(
-                      r ->
-                          new PiecewiseLinearEncoding(
-                              r.getKnots(),
-                              r.getMeans(),
-                              r.getDeviation(),
-                              r.getMarksMissing(),
-                              r.getLinear())),
+              Optional.ofNullable(column.getRamps()).map(LogData::read),
               column.getGaps(),
               column.getDeclared(),
               column.getRange(),
@@ -90,6 +82,11 @@ public final class LogData {
           new Feature.Category(
               column.getName(), column.getValues(), column.getGapWords(), column.getDeclared());
     };
+  }
+
+  private static PiecewiseLinearEncoding read(ColumnRamps r) {
+    return new PiecewiseLinearEncoding(
+        r.getKnots(), r.getMeans(), r.getDeviation(), r.getMarksMissing(), r.getLinear());
   }
 
   /** Writes it for a definition. */
@@ -127,18 +124,7 @@ public final class LogData {
               .setMean(number.mean())
               .setDeviation(number.deviation())
               .setFill(number.fill().isPresent() ? number.filling() : null)
-              .setRamps(
-                  number
-                      .ramps()
-                      .map(
-                          r ->
-                              new ColumnRamps(
-                                  r.knots(),
-                                  r.means(),
-                                  r.deviation(),
-                                  r.marksMissing(),
-                                  r.linear()))
-                      .orElse(null))
+              .setRamps(number.ramps().map(LogData::write).orElse(null))
               .build();
       case Feature.Category category ->
           log.setKind(ColumnKind.CATEGORY)
@@ -147,5 +133,9 @@ public final class LogData {
               .setDeclared(category.declared())
               .build();
     };
+  }
+
+  private static ColumnRamps write(PiecewiseLinearEncoding r) {
+    return new ColumnRamps(r.knots(), r.means(), r.deviation(), r.marksMissing(), r.linear());
   }
 }

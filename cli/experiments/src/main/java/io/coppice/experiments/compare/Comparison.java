@@ -102,13 +102,7 @@ public final class Comparison {
     checkOptions();
     data =
         new LocalData(
-            options.data,
-            options.given.withPolicy(
-                options.policies.stream()
-                    .filter(policy -> !needsSource(policy))
-                    .findFirst()
-                    .orElseThrow()),
-            Purpose.COMPARISON);
+            options.data, options.given.withPolicy(policies().getFirst()), Purpose.COMPARISON);
     // Also checks runs that will take over something from another one, which is not there yet.
     List<TrainingRun> runs =
         rivals().stream().map(rival -> plan(rival, Optional.empty()).definition()).toList();
@@ -162,10 +156,14 @@ public final class Comparison {
     out.printf(line + "%n", values);
   }
 
+  /** The named policies. Those that need the source run come last. */
+  private List<String> policies() {
+    return options.policies.stream().sorted(Comparator.comparing(this::needsSource)).toList();
+  }
+
   /** The names of all runs, in the order in which they train. */
   private List<String> rivals() {
-    Set<String> rivals = new LinkedHashSet<>();
-    options.policies.stream().sorted(Comparator.comparing(this::needsSource)).forEach(rivals::add);
+    Set<String> rivals = new LinkedHashSet<>(policies());
     if (rivals.contains(SOURCE) && warmStart() != null) {
       rivals.addAll(List.of(RunDefinition.NO_PRUNING, WARM));
     }

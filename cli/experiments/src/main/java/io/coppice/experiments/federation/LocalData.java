@@ -51,7 +51,6 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -154,15 +153,11 @@ public final class LocalData {
   private List<Dataset> split(TrainingRun run) {
     List<Dataset> shares =
         new ArrayList<>(split(partitioner, train, simulation.shares(given), run));
-    if (shares.size() < run.getParticipation().getExpectedAgents()) {
+    int agents = run.getParticipation().getExpectedAgents();
+    if (shares.size() < agents) {
       Dataset largest = largest(shares);
       shares.remove(largest);
-      shares.addAll(
-          split(
-              Partitioners.parse("iid"),
-              largest,
-              run.getParticipation().getExpectedAgents() - shares.size(),
-              run));
+      shares.addAll(split(Partitioners.parse("iid"), largest, agents - shares.size(), run));
     }
     return shares;
   }
@@ -205,13 +200,9 @@ public final class LocalData {
     }
     this.options = options;
     UserError.checkAtLeast("--test-every", options.testEvery(), 1);
-    options
-        .partition()
-        .ifPresent(how -> UserError.reading("--partition", () -> Partitioners.parse(how)));
+    UserError.reading("--partition", () -> options.partition().map(Partitioners::parse));
     this.link =
-        options
-            .link()
-            .map(speed -> UserError.reading("--link", () -> DeviceLink.limited(speed)))
+        UserError.reading("--link", () -> options.link().map(DeviceLink::limited))
             .orElse(DeviceLink.UNLIMITED);
     this.parts = UserError.reading("--data", reader::get);
     Dataset found = DataDefaults.shaped(parts.train(), given);
@@ -247,9 +238,8 @@ public final class LocalData {
     this.facts = Facts.of(purpose).with(simulation).with(new Facts.Data(train, proposal.spec()));
     join(_ -> Signatures.newKeyPair());
 
-    this.notes =
-        Stream.concat(parts.notes().stream(), proposal.notes().stream())
-            .collect(Collectors.toCollection(ArrayList::new));
+    this.notes = new ArrayList<>(parts.notes());
+    notes.addAll(proposal.notes());
     if (needsMinimum && found.grouping().hasCrops()) {
       simulation.sites().keySet().stream()
           .filter(name -> name.contains(Partitioners.JOINED))

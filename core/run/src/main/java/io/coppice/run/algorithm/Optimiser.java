@@ -117,9 +117,7 @@ final class Optimiser implements ServerStep {
     int size = parameters.length;
     float[] values = Arrays.copyOf(parameters, size * (1 + moments.length));
     for (int m = 0; m < moments.length; m++) {
-      float[] moment = moments[m].clone();
-      mask.zeroPruned(moment);
-      System.arraycopy(moment, 0, values, (m + 1) * size, size);
+      System.arraycopy(mask.appliedTo(moments[m]), 0, values, (m + 1) * size, size);
     }
     return values;
   }

@@ -45,14 +45,10 @@ public final class InitialModel {
   }
 
   private static float[] checked(TrainingPlan run, Optional<Checkpoints.Checkpoint> found) {
-    float[] parameters =
-        found
-            .map(Checkpoints.Checkpoint::values)
-            .filter(values -> values.length == run.layout().size())
-            .orElseThrow(
-                () ->
-                    new IllegalStateException(
-                        "The log lacks the initial weights of run " + run.id() + "."));
+    if (found.isEmpty() || found.get().values().length != run.layout().size()) {
+      throw new IllegalStateException("The log lacks the initial weights of run " + run.id() + ".");
+    }
+    float[] parameters = found.get().values();
     check(run, parameters);
     return parameters;
   }

@@ -236,14 +236,7 @@ public final class RunFollower implements AutoCloseable {
   private void take(Entry entry) {
     switch (entry.topic()) {
       case ROUNDS, ROSTERS -> records.ledger(entry).ifPresent(this::takeLedger);
-      case MASKS ->
-          records
-              .mask(entry)
-              .ifPresent(
-                  published -> {
-                    listener.maskPublished(published);
-                    fold.onMask(published);
-                  });
+      case MASKS -> records.mask(entry).ifPresent(this::takeMask);
       case SUBMISSIONS -> records.submission(entry).ifPresent(fold::onSubmission);
       case CHECKPOINTS ->
           records
@@ -254,6 +247,11 @@ public final class RunFollower implements AutoCloseable {
           records.aggregate(entry).ifPresent(shard -> takeAggregate(entry, shard));
       default -> throw new IllegalStateException("not followed: " + entry.topic());
     }
+  }
+
+  private void takeMask(MaskPublished published) {
+    listener.maskPublished(published);
+    fold.onMask(published);
   }
 
   private void takeAggregate(Entry entry, AggregateShard shard) {

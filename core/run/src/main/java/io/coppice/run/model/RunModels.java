@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 public final class RunModels {
 
   private static final Duration POLL = Duration.ofMillis(250);
+  private static final RunFollower.Listener NOBODY = new RunFollower.Listener() {};
 
   private RunModels() {}
 
@@ -21,7 +22,7 @@ public final class RunModels {
    * @return empty if the run has no model yet
    */
   public static Optional<RunModel> newest(EventLog log, TrainingPlan run) {
-    return folded(log, run, Start.NEWEST_CHECKPOINT, Integer.MAX_VALUE);
+    return folded(log, run, Start.NEWEST_CHECKPOINT, Integer.MAX_VALUE, NOBODY);
   }
 
   /**
@@ -33,12 +34,12 @@ public final class RunModels {
    *     run has no model yet
    */
   public static Optional<RunModel> after(int round, EventLog log, TrainingPlan run) {
-    Optional<RunModel> found = folded(log, run, Start.NEWEST_CHECKPOINT, round);
+    Optional<RunModel> found = folded(log, run, Start.NEWEST_CHECKPOINT, round, NOBODY);
     if (found.isEmpty() || found.get().round() <= round) {
       return found;
     }
     log.checkNotArchived(run);
-    return folded(log, run, Start.INITIAL_MODEL, round);
+    return folded(log, run, Start.INITIAL_MODEL, round, NOBODY);
   }
 
   /** A round's {@link FoldedRound#sum}; empty if it has none, or the log lacks it. */
@@ -57,11 +58,6 @@ public final class RunModels {
           }
         });
     return Optional.ofNullable(sum.get());
-  }
-
-  private static Optional<RunModel> folded(
-      EventLog log, TrainingPlan run, Start start, int lastRound) {
-    return folded(log, run, start, lastRound, new RunFollower.Listener() {});
   }
 
   private static Optional<RunModel> folded(

@@ -3,6 +3,7 @@ package io.coppice.run.settings;
 import static io.coppice.schemas.DecisionUpload.NOTHING;
 
 import io.coppice.data.DataSpec;
+import io.coppice.data.ImageFormat;
 import io.coppice.engine.Network;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
@@ -334,16 +335,13 @@ public final class DefinitionValidator {
         "data.means has %d values; it must have one for each channel of model.input, %d.",
         data.means().size(),
         input.getFirst());
-    data.pictures()
-        .filter(format -> !format.size().isEmpty())
-        .ifPresent(
-            format ->
-                expect(
-                    DataSettings.input(run).equals(Optional.of(input)),
-                    DataSettings.PICTURE_SIZE,
-                    "data.pictures.size is %s in %s, but model.input is %s; leave one of them out.",
-                    format.size(),
-                    SettingType.word(format.colours()),
-                    input));
+    ImageFormat format = data.pictures().orElse(ImageFormat.DEFAULT);
+    expect(
+        format.size().isEmpty() || DataSettings.input(run).equals(Optional.of(input)),
+        DataSettings.PICTURE_SIZE,
+        "data.pictures.size is %s in %s, but model.input is %s; leave one of them out.",
+        format.size(),
+        SettingType.word(format.colours()),
+        input);
   }
 }

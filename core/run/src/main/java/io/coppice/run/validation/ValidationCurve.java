@@ -1,5 +1,7 @@
 package io.coppice.run.validation;
 
+import static io.coppice.common.Preconditions.unless;
+
 import io.coppice.common.Figures;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.RoundValidated;
@@ -105,20 +107,18 @@ public final class ValidationCurve {
   public Optional<Integer> bestRound(int lastRound) {
     // Just after a new mask, the model is not the one that was validated or tested.
     int last = run.newMaskAfter(lastRound) ? lastRound - 1 : lastRound;
-    if (!run.validatesEachRound()) {
+    Optional<ValidationScore> end = near(last);
+    if (!run.validatesEachRound() || end.isEmpty()) {
       return Optional.empty();
     }
-    return near(last)
-        .map(
-            end ->
-                scores.subMap(0, last).values().stream()
-                    .filter(score -> run.isEvaluated(score.round()))
-                    .filter(
-                        score -> run.maskVersionIn(score.round()) == run.maskVersionIn(last + 1))
-                    .filter(score -> end.error() - score.error() > MIN_GAIN)
-                    .min(Comparator.comparingDouble(ValidationScore::error))
-                    .map(ValidationScore::round)
-                    .orElse(last));
+    return Optional.of(
+        scores.subMap(0, last).values().stream()
+            .filter(score -> run.isEvaluated(score.round()))
+            .filter(score -> run.maskVersionIn(score.round()) == run.maskVersionIn(last + 1))
+            .filter(score -> end.get().error() - score.error() > MIN_GAIN)
+            .min(Comparator.comparingDouble(ValidationScore::error))
+            .map(ValidationScore::round)
+            .orElse(last));
   }
 
   /** Whether the sums of any round were of this kind. */
@@ -149,9 +149,8 @@ public final class ValidationCurve {
 
   /** Why rounds lack a score, as a sentence; empty unless a partner has abstained. */
   public Optional<String> abstention() {
-    return has(Validity.TOO_FEW)
-        ? Optional.of(
-            "A partner has too few people to set 50 aside, so the model is not validated.")
-        : Optional.empty();
+    return unless(
+        !has(Validity.TOO_FEW),
+        "A partner has too few people to set 50 aside, so the model is not validated.");
   }
 }

@@ -1,5 +1,7 @@
 package io.coppice.run.view;
 
+import static io.coppice.common.Preconditions.unless;
+
 import io.coppice.common.Figures;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.run.TrainingPlan;
@@ -78,8 +80,6 @@ public final class Outages {
   }
 
   private static Optional<String> sentence(String format, List<String> items) {
-    return items.isEmpty()
-        ? Optional.empty()
-        : Optional.of(format.formatted(Figures.list(items, MAX_NAMED)));
+    return unless(items.isEmpty(), format, Figures.list(items, MAX_NAMED));
   }
 }

@@ -115,10 +115,8 @@ public record PruningSavings(String title, List<Row> rows, String note) {
       long header = Math.max(0, round.bytesUp() / round.contributors() - values - importance);
       pruned = pruned.plus(traffic(run, round, view.maskIn(number), importance, header));
       if (run.newMaskAfter(number)) {
-        pruned =
-            pruned.plus(
-                new Traffic(
-                    0, (long) round.contributors() * run.layout().prunableSize() / Byte.SIZE));
+        long masks = (long) round.contributors() * run.layout().prunableSize() / Byte.SIZE;
+        pruned = pruned.plus(new Traffic(0, masks));
       }
       // A pretrained network needs its first round only to prune.
       if (run.algorithm().predictsAfter(run, number)) {

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.RunStopped;
 import java.time.Instant;
 import java.util.Optional;
@@ -75,17 +76,15 @@ public final class RunJson {
     ObjectNode node = of(run);
     run.stopped().ifPresent(stopped -> node.set("stopped", of(stopped)));
     ArrayNode excluded = node.putArray("excluded");
-    run.excluded()
-        .values()
-        .forEach(
-            agent ->
-                excluded
-                    .addObject()
-                    .put("agent", agent.getAgentId())
-                    .put("round", agent.getRound())
-                    .put("issuer", agent.getIssuer())
-                    .put("reason", agent.getReason())
-                    .put("at", agent.getExcludedAt().toString()));
+    for (AgentExcluded agent : run.excluded().values()) {
+      excluded
+          .addObject()
+          .put("agent", agent.getAgentId())
+          .put("round", agent.getRound())
+          .put("issuer", agent.getIssuer())
+          .put("reason", agent.getReason())
+          .put("at", agent.getExcludedAt().toString());
+    }
     node.put("seal", run.seal());
     run.finished().ifPresent(end -> node.put("finishedAt", end.getFinishedAt().toString()));
     open.ifPresent(round -> node.set("openRound", of(round)));

@@ -214,11 +214,9 @@ public final class RunView implements AutoCloseable {
           runs.size() == 1
               ? new LogReader(log.cluster(), runs.getFirst().id())
               : new LogReader(log.cluster())) {
-        runs.forEach(
-            run ->
-                views.put(
-                    run.id(),
-                    new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log))));
+        for (TrainingPlan run : runs) {
+          views.put(run.id(), new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log)));
+        }
         long since = runs.stream().mapToLong(TrainingPlan::searchedSince).min().orElseThrow();
         reader.followSince(topics(runs), since);
         EventLog.readToEnd(
@@ -770,6 +768,7 @@ public final class RunView implements AutoCloseable {
 
   private Optional<RoundProgress> startIfBetter(MetricsSummary trained) {
     MaskSize mask = masks.get(0);
+    boolean mayKeepUncut = mayBeCutUnasked() && !cutsToBudget();
     return comparableStart()
         .filter(
             start ->
@@ -778,14 +777,7 @@ public final class RunView implements AutoCloseable {
                         && !addsClasses()
                         && !isChosenByValidation()
                         && start.beats(trained)))
-        .or(
-            () ->
-                firstVerdict()
-                    .filter(
-                        start ->
-                            mayBeCutUnasked()
-                                && !cutsToBudget()
-                                && trained.scoresClearlyBelow(start)))
+        .or(() -> firstVerdict().filter(start -> mayKeepUncut && trained.scoresClearlyBelow(start)))
         .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
   }
 
@@ -883,8 +875,7 @@ public final class RunView implements AutoCloseable {
     if (!tested.isEmpty() && tested.getLast().round() >= run.trainingRounds()) {
       return Optional.of(tested.getLast()); // only the last model is validated and calibrated
     }
-    List<RoundProgress> small =
-        testedRounds().stream().filter(round -> isSmall(round.mask())).toList();
+    List<RoundProgress> small = tested.stream().filter(round -> isSmall(round.mask())).toList();
     return best(small.stream().filter(RunView::isAsTested)).or(() -> best(small.stream()));
   }
 
