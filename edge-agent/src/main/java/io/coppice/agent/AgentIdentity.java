@@ -1,7 +1,11 @@
 package io.coppice.agent;
 
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Participant;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.keys.PublicKeys;
 import java.nio.ByteBuffer;
 
 /**
@@ -27,5 +31,16 @@ public record AgentIdentity(String agentId, AgentKey key, ConsentPolicy consent)
   /** What the operator can do if a run refuses the key. */
   String advice() {
     return "This agent signs with " + key.place() + "; use the right --key-file, or another --id.";
+  }
+
+  /**
+   * Returns the agent in a run. In its transactional id, the agent's name precedes the run's, so
+   * ACLs can grant the ids by prefix. No name contains a dot.
+   */
+  Participant in(EventLog log, RunDefinition run) {
+    String id = log.cluster().topicPrefix() + "agent." + agentId + "." + run.id();
+    // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
+    String suffix = run.hasShortLedger() ? "." + PublicKeys.fingerprint(publicKey()) : "";
+    return new Participant(log, run, id + suffix, agentId, key.pair().getPrivate());
   }
 }

@@ -89,13 +89,7 @@ public final class AgentService extends RunService {
         new RestartingWorker<>(
             id,
             () -> RunContext.ofAgent(id),
-            () ->
-                new DefinitionRefusal(
-                    log,
-                    run,
-                    EdgeAgent.transactionalId(log, identity, run),
-                    id,
-                    identity.key().pair().getPrivate()),
+            () -> new DefinitionRefusal(identity.in(log, run)),
             failures));
   }
 

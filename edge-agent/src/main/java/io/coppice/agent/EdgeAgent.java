@@ -7,7 +7,6 @@ import io.coppice.consent.RunFacts;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.AgentDuty;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.LedgerEvent;
@@ -272,7 +271,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     try (TransactionalWriter openWriter =
             new TransactionalWriter(
                 log.cluster(),
-                transactionalId(log, identity, run),
+                identity.in(log, run).transactionalId(),
                 run.id(),
                 UploadTime.of(run, link));
         SharedFollower openFollower = device.follow(followed, run, new Watcher());
@@ -342,27 +341,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
           "The other partners wait for you: run %s cannot continue until you take part."
               .formatted(run.id());
     }
-    try (TransactionalWriter explaining =
-        new TransactionalWriter(log.cluster(), transactionalId(log, identity, run), run.id())) {
-      writer = explaining;
-      writer.begin();
-      tell(Optional.of(reason));
-      writer.commit();
-    }
-  }
-
-  private void tell(Optional<AbsenceReason> reason) {
-    Absence.tell(writer, log, run, identity.agentId(), reason, identity.key().pair().getPrivate());
-  }
-
-  /**
-   * Returns the agent's transactional id in a run. The agent's name precedes the run's, so ACLs can
-   * grant the ids by prefix. No name contains a dot.
-   */
-  static String transactionalId(EventLog log, AgentIdentity identity, RunDefinition run) {
-    String id = log.cluster().topicPrefix() + "agent." + identity.agentId() + "." + run.id();
-    // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
-    return run.hasShortLedger() ? id + "." + PublicKeys.fingerprint(identity.publicKey()) : id;
+    identity.in(log, run).decline(reason);
   }
 
   /**
@@ -441,7 +420,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
         identity.publicKey(),
         join ->
             join.setSampleCount(samples).setMaxWeight(work.maxWeight()).setCostProfile(profile));
-    tell(Optional.empty());
+    PrivateKey key = identity.key().pair().getPrivate();
+    Absence.tell(writer, log, run, identity.agentId(), Optional.empty(), key);
     writer.commit();
     LOG.info(
         "agent {} joined run {} with {} samples", identity.agentId(), run.id(), data.sampleCount());

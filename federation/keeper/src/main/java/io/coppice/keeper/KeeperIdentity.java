@@ -1,6 +1,9 @@
 package io.coppice.keeper;
 
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Participant;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
 import java.security.KeyPair;
 
 /**
@@ -11,4 +14,10 @@ import java.security.KeyPair;
  * @param verifies whether the keeper recomputes the whole log. If not, it takes aggregates and
  *     masks as they are, and the operator could give agents a crafted model
  */
-public record KeeperIdentity(String name, KeyPair key, ConsentPolicy consent, boolean verifies) {}
+public record KeeperIdentity(String name, KeyPair key, ConsentPolicy consent, boolean verifies) {
+
+  Participant in(EventLog log, RunDefinition run) {
+    String transactionalId = log.cluster().topicPrefix() + "keeper." + name + "." + run.id();
+    return new Participant(log, run, transactionalId, name, key.getPrivate());
+  }
+}

@@ -61,12 +61,7 @@ public final class KeeperService extends RunService {
             () ->
                 plan.isPresent()
                     ? new RunUnblinder(log, plan.get(), identity, file, meters)
-                    : new DefinitionRefusal(
-                        log,
-                        run,
-                        RunUnblinder.transactionalId(log, identity, run),
-                        identity.name(),
-                        identity.key().getPrivate()),
+                    : new DefinitionRefusal(identity.in(log, run)),
             failures));
   }
 }

@@ -3,7 +3,6 @@ package io.coppice.keeper;
 import io.coppice.audit.LiveVerifier;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
@@ -18,7 +17,6 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
-import io.coppice.run.view.Absence;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -122,14 +120,9 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     return Optional.ofNullable(refusal).or(() -> question);
   }
 
-  static String transactionalId(EventLog log, KeeperIdentity identity, RunDefinition run) {
-    return log.cluster().topicPrefix() + "keeper." + identity.name() + "." + run.id();
-  }
-
   @Override
   public void run() {
-    try (TransactionalWriter openWriter =
-            new TransactionalWriter(log.cluster(), transactionalId(log, identity, run), run.id());
+    try (TransactionalWriter openWriter = identity.in(log, run).openWriter();
         RunFollower openFollower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
       writer = openWriter;
       follower = openFollower;
@@ -171,9 +164,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private void tellOperator() {
     Optional<AbsenceReason> reason = objection().map(Objection::reason);
     if (!reason.equals(told)) {
-      writer.begin();
-      Absence.tell(writer, log, run, identity.name(), reason, identity.key().getPrivate());
-      writer.commit();
+      identity.in(log, run).tell(writer, reason);
       told = reason;
       refusal().ifPresent(LOG::warn);
     }

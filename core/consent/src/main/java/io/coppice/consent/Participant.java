@@ -1,0 +1,41 @@
+package io.coppice.consent;
+
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.view.Absence;
+import io.coppice.schemas.AbsenceReason;
+import java.security.PrivateKey;
+import java.util.Optional;
+
+/**
+ * An agent or keeper, as it writes to the log of one run.
+ *
+ * @param key signs its statements
+ */
+public record Participant(
+    EventLog log, RunDefinition run, String transactionalId, String name, PrivateKey key) {
+
+  /** Opens a writer, which fences any earlier one of this participant. */
+  public TransactionalWriter openWriter() {
+    return new TransactionalWriter(log.cluster(), transactionalId, run.id());
+  }
+
+  /**
+   * Tells the operator whether it takes part, in a transaction of its own.
+   *
+   * @param reason empty if it does
+   */
+  public void tell(TransactionalWriter writer, Optional<AbsenceReason> reason) {
+    writer.begin();
+    Absence.tell(writer, log, run, name, reason, key);
+    writer.commit();
+  }
+
+  /** Tells the operator why it stays away. Call it only while it has no writer open. */
+  public void decline(AbsenceReason reason) {
+    try (TransactionalWriter writer = openWriter()) {
+      tell(writer, Optional.of(reason));
+    }
+  }
+}
