@@ -2,7 +2,6 @@ package io.coppice.consent;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.VerifiedStatistics;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
@@ -27,7 +26,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.UnaryOperator;
@@ -47,12 +45,12 @@ public final class ConsentPolicy {
 
   private final ConsentStore store;
   private final VerifiedLinks links;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
 
   /** By the digest of a definition, because a rolled back log may reuse an id. */
   private final Map<String, RunFacts.Start> starts = new HashMap<>();
 
-  private ConsentPolicy(ConsentStore store, Consumer<Diagnostic> say) {
+  private ConsentPolicy(ConsentStore store, Notifier say) {
     this.store = store;
     this.links = new VerifiedLinks(store.home());
     this.say = say;
@@ -68,7 +66,7 @@ public final class ConsentPolicy {
    *
    * @param say is told what was agreed to without a question
    */
-  public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Consumer<Diagnostic> say) {
+  public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Notifier say) {
     this(
         new ConsentStore(
             () -> home.terms(allowsOpenRuns),
@@ -188,7 +186,7 @@ public final class ConsentPolicy {
       if (!isDerived && !run.countsRawValues()) { // with noise, these need no question
         schema.get().differences(run.dataSpec(), true).stream()
             .map(SchemaDifference::sentence)
-            .forEach(line -> say.accept(Diagnostic.info("Run " + run.id() + ": " + line)));
+            .forEach(line -> say.info("Run " + run.id() + ": " + line));
       }
     }
     return decision;
@@ -210,16 +208,14 @@ public final class ConsentPolicy {
     Set<Long> admitted =
         data.grouping().identifier().map(column -> admit(run, column, present)).orElse(Set.of());
     if (admitted.size() < present.size()) {
-      say.accept(
-          Diagnostic.info(
-              "Run %s uses %,d of your %,d people, because the others have spent their privacy budget. The operator is not told.",
-              run.id(), admitted.size(), present.size()));
+      say.info(
+          "Run %s uses %,d of your %,d people, because the others have spent their privacy budget. The operator is not told.",
+          run.id(), admitted.size(), present.size());
     }
     if (named.length < data.size()) {
-      say.accept(
-          Diagnostic.info(
-              "Run %s leaves out %s without an identifier, because their privacy budget cannot be tracked.",
-              run.id(), Figures.count(data.size() - named.length, "sample")));
+      say.info(
+          "Run %s leaves out %s without an identifier, because their privacy budget cannot be tracked.",
+          run.id(), Figures.count(data.size() - named.length, "sample"));
     }
     return data.withholding(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
   }
@@ -228,11 +224,10 @@ public final class ConsentPolicy {
     Function<PersonBudgets, Set<Long>> charge =
         people -> {
           if (people.areAllNew(present)) {
-            say.accept(
-                Diagnostic.warning(
-                    "new-identifiers",
-                    "no %s in your data was in an earlier run. If the same people have new identifiers, their privacy budgets wrongly start from zero. In that case, stop and remove 'identifier' from data.yaml.",
-                    identifier));
+            say.warning(
+                "new-identifiers",
+                "no %s in your data was in an earlier run. If the same people have new identifiers, their privacy budgets wrongly start from zero. In that case, stop and remove 'identifier' from data.yaml.",
+                identifier);
           }
           return people.admit(run, present, store.budget(), state().terms().limit().orElseThrow());
         };

@@ -92,12 +92,12 @@ public final class DifferencingGuard {
    * A second history for what runs make of the data: they may leave out classes, or use other
    * columns.
    */
-  DifferencingGuard(PartnerHome home, Dataset data, DataSpec run, String prefix) {
+  DifferencingGuard(PartnerHome home, Dataset data, DataSpec run) {
     this(
         home,
         data,
         MIN,
-        prefix + hash(columns(run)) + ".txt",
+        "samples-" + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
                     run.columns().stream().map(Feature::name),
@@ -268,10 +268,7 @@ public final class DifferencingGuard {
 
   /** Samples that this history is not about stay. */
   private Dataset part(Dataset data, IntPredicate which) {
-    return data.subset(
-        IntStream.range(0, data.size())
-            .filter(i -> number(data.position(i)) < 0 || which.test(number(data.position(i))))
-            .toArray());
+    return data.where(i -> number(data.position(i)) < 0 || which.test(number(data.position(i))));
   }
 
   private BitSet numbers(Dataset data) {

@@ -39,7 +39,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -66,7 +65,7 @@ public final class LocalDataSource implements PartnerData {
   private final Path path;
   private final Duration interval;
   private final Supplier<AgentData> reader;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
 
   /** The notes of runs on the newest data. Later runs do not repeat them. */
   private final Set<Diagnostic> told = new HashSet<>();
@@ -109,7 +108,7 @@ public final class LocalDataSource implements PartnerData {
    *
    * @throws DataFormatException if the data have mistakes, or too few samples
    */
-  public LocalDataSource(PartnerHome home, Path path, Consumer<Diagnostic> say) {
+  public LocalDataSource(PartnerHome home, Path path, Notifier say) {
     this(home, path, () -> AgentData.of(read(home, path, say)), say);
     asksOwner = true;
   }
@@ -117,16 +116,14 @@ public final class LocalDataSource implements PartnerData {
   /**
    * @param reader reads the files at the path, now and after each change
    */
-  public LocalDataSource(
-      PartnerHome home, Path path, Supplier<AgentData> reader, Consumer<Diagnostic> say) {
+  public LocalDataSource(PartnerHome home, Path path, Supplier<AgentData> reader, Notifier say) {
     this(reader, home, path, say);
     stampRead = stampSeen;
     List<String> options = OptionFiles.contents(path);
     take(reader.get(), options);
   }
 
-  private LocalDataSource(
-      Supplier<AgentData> reader, PartnerHome home, Path path, Consumer<Diagnostic> say) {
+  private LocalDataSource(Supplier<AgentData> reader, PartnerHome home, Path path, Notifier say) {
     this.reader = reader;
     this.say = say;
     this.home = home;
@@ -139,7 +136,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /** For an owner who answers questions, and whose partner must also start without its data. */
-  public static LocalDataSource unread(PartnerHome home, Path path, Consumer<Diagnostic> say) {
+  public static LocalDataSource unread(PartnerHome home, Path path, Notifier say) {
     var source = new LocalDataSource(() -> AgentData.of(read(home, path, say)), home, path, say);
     source.asksOwner = true;
     return source;
@@ -202,7 +199,7 @@ public final class LocalDataSource implements PartnerData {
                 : age.toHours() > 0 ? Figures.count(age.toHours(), "hour") : "less than an hour");
   }
 
-  private static Dataset read(PartnerHome home, Path path, Consumer<Diagnostic> say) {
+  private static Dataset read(PartnerHome home, Path path, Notifier say) {
     Optional<Diagnostic> ifLarge = Datasets.progress(path);
     ifLarge.ifPresent(say);
     Dataset data = new SchemaStore(home).readAsked(path);
@@ -219,13 +216,12 @@ public final class LocalDataSource implements PartnerData {
     Dataset chosen = new DifferencingGuard(home, data).choose(usable);
     String columns =
         data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column");
-    say.accept(Diagnostic.info(path + ": " + Figures.count(data.size(), "sample") + columns));
+    say.info(path + ": " + Figures.count(data.size(), "sample") + columns);
     Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
     if (ConsentStore.preprocessing(home).isFirstOpen()) { // so the schema stands for a yes
-      PreprocessingText.shown(new ExpectedSchema(data))
-          .forEach(line -> say.accept(Diagnostic.info(line)));
+      PreprocessingText.shown(new ExpectedSchema(data)).forEach(say::info);
     }
     return data;
   }
@@ -234,17 +230,15 @@ public final class LocalDataSource implements PartnerData {
     return data.hasClasses() ? data.labelled() : data;
   }
 
-  private static void tellWaiting(
-      String run, Dataset chosen, Dataset all, Consumer<Diagnostic> say) {
+  private static void tellWaiting(String run, Dataset chosen, Dataset all, Notifier say) {
     if (chosen.size() < all.size()) {
-      say.accept(
-          Diagnostic.info(
-              "%s uses %d of your %d samples. The rest are held back until at least %d people change at once%s, because comparing sums could otherwise reveal one of them.",
-              run,
-              chosen.size(),
-              all.size(),
-              MIN,
-              all.height() > 1 ? " (five per class, if only the last layer is trained)" : ""));
+      say.info(
+          "%s uses %d of your %d samples. The rest are held back until at least %d people change at once%s, because comparing sums could otherwise reveal one of them.",
+          run,
+          chosen.size(),
+          all.size(),
+          MIN,
+          all.height() > 1 ? " (five per class, if only the last layer is trained)" : "");
     }
   }
 
@@ -346,7 +340,7 @@ public final class LocalDataSource implements PartnerData {
     fault = why;
     drop();
     if (isNew) {
-      say.accept(Diagnostic.warning("unusable-data", "No new run gets your data: %s", why));
+      say.warning("unusable-data", "No new run gets your data: %s", why);
     }
     return isNew;
   }
@@ -403,7 +397,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /** The partner's test data, which no run trains on; empty if it has none. */
-  public Optional<Dataset> test(DataSpec model, Shape input, Consumer<Diagnostic> say) {
+  public Optional<Dataset> test(DataSpec model, Shape input, Notifier say) {
     try {
       Optional<String> label = model.label();
       Datasets.Parts parts =
@@ -414,7 +408,7 @@ public final class LocalDataSource implements PartnerData {
       parts.test().preprocess(model, input);
       return Optional.of(parts.test());
     } catch (DataFormatException e) {
-      say.accept(Diagnostic.info("Models are compared without test data: %s", e.getMessage()));
+      say.info("Models are compared without test data: %s", e.getMessage());
       return Optional.empty();
     }
   }
@@ -485,9 +479,9 @@ public final class LocalDataSource implements PartnerData {
     }
     List<String> units = SchemaSkew.units(run.dataSpec());
     if (!units.isEmpty()) {
-      tell(run, Diagnostic.info("It expects " + String.join(", ", units) + "."));
+      about(run).info("It expects " + String.join(", ", units) + ".");
     }
-    SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
+    SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(about(run));
     if (run.algorithm().trainsNetwork()) {
       tellLeaks(run, newest.train());
     }
@@ -521,12 +515,11 @@ public final class LocalDataSource implements PartnerData {
   private AgentData.Split split(TrainingPlan run, Dataset data) {
     ValidationSplit rule = SplitStore.ruleFor(run, home, data);
     if (!rule.recognises(data)) {
-      tell(
-          run,
-          Diagnostic.warning(
+      about(run)
+          .warning(
               "held-out-rows-lost",
               "Your table has lost one of the columns in %s, so its held-out rows cannot be recognised, and nothing is validated. Delete that file before you begin a new series.",
-              home.file(SplitStore.FILE)));
+              home.file(SplitStore.FILE));
     }
     BitSet heldOut = rule.heldOut(data);
     return new AgentData.Split(
@@ -545,20 +538,18 @@ public final class LocalDataSource implements PartnerData {
     if (AgentData.mayValidate(chosen)) {
       all.remember(cohort);
       ofRuns.remember(chosen);
-      tell(
-          run,
-          Diagnostic.info(
+      about(run)
+          .info(
               "%,d of your samples are held out to validate the model, and never train it.",
-              fitted.size()));
+              fitted.size());
     } else {
-      tell(
-          run,
-          Diagnostic.info(
+      about(run)
+          .info(
               "Fewer than %d of your people can validate the model, so the run has no validation scores.%s",
               MIN,
               chosen.size() < fitted.size()
                   ? " Some held-out rows have changed, and others are held back with them."
-                  : ""));
+                  : "");
     }
     return chosen;
   }
@@ -567,15 +558,15 @@ public final class LocalDataSource implements PartnerData {
   private void tellLeaks(TrainingPlan run, Dataset data) {
     Optional<String> checked = TableSamples.of(data).flatMap(TableSamples::label);
     if (!checked.equals(run.dataSpec().label())) {
-      LabelLeaks.in(data, run.dataSpec()).forEach(note -> tell(run, note));
+      LabelLeaks.in(data, run.dataSpec()).forEach(about(run));
     }
   }
 
   private synchronized Dataset describe(TrainingPlan run, Dataset data, Dataset fitted) {
     if (!run.preparesNoiselessTraining()) {
-      tell(run, Diagnostic.info(fitted.aboutRecords()));
+      about(run).info(fitted.aboutRecords());
     }
-    news(data, fitted).forEach(note -> tell(run, note));
+    news(data, fitted).forEach(about(run));
     return fitted;
   }
 
@@ -592,14 +583,13 @@ public final class LocalDataSource implements PartnerData {
     Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, training));
 
     if (data.personColumn().isPresent() && data.people() < MIN) {
-      tell(
-          run,
-          Diagnostic.warning(
+      about(run)
+          .warning(
               "too-few-people",
               "You have %d people, but a run without noise needs %d.%s",
               data.people(),
               MIN,
-              data.aboutPeople()));
+              data.aboutPeople());
     }
     tellWaiting("Run " + run.id(), chosen, fitted, say);
     if (mayTrain(run, data, chosen)) {
@@ -615,13 +605,13 @@ public final class LocalDataSource implements PartnerData {
     if (run.algorithm().disclosure() == Disclosure.SUMS_BY_CLASS) {
       guards.addAll(DifferencingGuard.byClass(home, labelled(data)));
     }
-    guards.add(new DifferencingGuard(home, data, run.dataSpec(), "samples-"));
+    guards.add(new DifferencingGuard(home, data, run.dataSpec()));
     return guards;
   }
 
   private boolean mayTrain(TrainingPlan run, Dataset data, Dataset chosen) {
     Dataset used = RareValueSuppression.protect(chosen);
-    news(data, used).forEach(note -> tell(run, note));
+    news(data, used).forEach(about(run));
     return RareValueSuppression.people(chosen) >= MIN
         && DisclosureLimits.scalingFault(used, run.definition()).isEmpty();
   }
@@ -632,9 +622,12 @@ public final class LocalDataSource implements PartnerData {
         .filter(note -> !read.notes().contains(note) && !SchemaSkew.isSummary(note));
   }
 
-  private void tell(TrainingPlan run, Diagnostic note) {
-    if (told.add(note)) {
-      say.accept(note.about("Run " + run.id()));
-    }
+  /** Names the run in each note, and drops the notes that the owner has read. */
+  private Notifier about(TrainingPlan run) {
+    return note -> {
+      if (told.add(note)) {
+        say.accept(note.about("Run " + run.id()));
+      }
+    };
   }
 }

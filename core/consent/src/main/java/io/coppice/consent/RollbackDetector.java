@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.protocol.log.EventLog;
@@ -32,7 +31,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -64,7 +62,7 @@ public final class RollbackDetector implements AutoCloseable {
   private final RecordSource source;
   private final Supplier<LogReader> readers;
   private final PeriodicTasks tasks;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
 
   /** By run. Before the first round, the digest of the definition takes the seal's place. */
   private final Map<String, String> seals = new TreeMap<>();
@@ -89,8 +87,7 @@ public final class RollbackDetector implements AutoCloseable {
    *
    * @param startOver runs once the log is compared with the file: at first, and after each rollback
    */
-  public RollbackDetector(
-      ConsentPolicy consent, EventLog log, Consumer<Diagnostic> say, Runnable startOver) {
+  public RollbackDetector(ConsentPolicy consent, EventLog log, Notifier say, Runnable startOver) {
     this(consent, log, Transport.of(log.cluster()).source(), log::follower, say);
     tasks.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
@@ -103,7 +100,7 @@ public final class RollbackDetector implements AutoCloseable {
       EventLog log,
       RecordSource source,
       Supplier<LogReader> readers,
-      Consumer<Diagnostic> say) {
+      Notifier say) {
     this.consent = consent;
     this.home = consent.home().orElseThrow();
     this.log = log;
@@ -111,7 +108,7 @@ public final class RollbackDetector implements AutoCloseable {
     this.readers = readers;
     this.say = say;
     relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
-    tasks = new PeriodicTasks(failure -> say.accept(Diagnostic.info(failure)));
+    tasks = new PeriodicTasks(say::info);
   }
 
   /**
@@ -164,9 +161,7 @@ public final class RollbackDetector implements AutoCloseable {
   /** Returns to the start of the ledger if the log's offsets have fallen since the last call. */
   void checkOffsets() {
     if (wasRolledBack() && reader != null) {
-      say.accept(
-          Diagnostic.info(
-              "The operator's log was rolled back, as after a restored backup. Reading it again."));
+      say.info("The operator's log was rolled back, as after a restored backup. Reading it again.");
       reader.close();
       reader = null;
       begin(); // at once, so that nobody reads the old ledger from memory
@@ -274,12 +269,11 @@ public final class RollbackDetector implements AutoCloseable {
   private void tellOwner() {
     List<String> news = lost.stream().filter(Predicate.not(lostRuns(home)::contains)).toList();
     if (!news.isEmpty()) {
-      say.accept(
-          Diagnostic.warning(
-              "log-rolled-back",
-              "The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
-                  + " stay out of runs with these names, and continue with all others.",
-              Figures.list(news, 10)));
+      say.warning(
+          "log-rolled-back",
+          "The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
+              + " stay out of runs with these names, and continue with all others.",
+          Figures.list(news, 10));
     }
   }
 

@@ -1,14 +1,13 @@
 package io.coppice.partner;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.WholeFile;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.Notifier;
 import io.coppice.partner.Export.Outcome;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.function.Consumer;
 
 /**
  * Renews an export at the start and once a day. A run never triggers it, because the operator could
@@ -20,13 +19,13 @@ final class DailyExport {
   private static final Duration AFTER_FAILURE = Duration.ofHours(1);
 
   private final Export export;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
   private Instant due = Instant.MIN;
 
   /** The file's time after the last attempt. A file that was deleted or restored is renewed. */
   private long modified;
 
-  DailyExport(Export export, Consumer<Diagnostic> say) {
+  DailyExport(Export export, Notifier say) {
     this.export = export;
     this.say = say;
   }
@@ -44,11 +43,8 @@ final class DailyExport {
       if (outcome.isOutdated() || Files.notExists(export.file())) {
         return data.discard(why + " The next attempt is in an hour.");
       }
-      say.accept(
-          Diagnostic.warning(
-              "export-failed",
-              "%s The previous snapshot stays; the next attempt is in an hour.",
-              why));
+      say.warning(
+          "export-failed", "%s The previous snapshot stays; the next attempt is in an hour.", why);
     }
     return data.readNow();
   }

@@ -2,8 +2,8 @@ package io.coppice.partner.models;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.ledger.RunState;
@@ -24,7 +24,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -51,11 +50,11 @@ final class FinishedRuns {
 
   private final PartnerHome home;
   private final EventLog log;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
   private final Provenance provenance;
   private final ModelStore store;
 
-  FinishedRuns(PartnerHome home, EventLog log, Consumer<Diagnostic> say) {
+  FinishedRuns(PartnerHome home, EventLog log, Notifier say) {
     this.home = home;
     this.log = log;
     this.say = say;
@@ -155,23 +154,16 @@ final class FinishedRuns {
       if (mayGrow(view, LAST_TEST)) {
         return false; // its last mask may still come
       }
-      say.accept(
-          Diagnostic.warning(
-              "unverified-run",
-              "Run %s is NOT verified, so you do not get its model: %s",
-              run.id(),
-              e.getMessage()));
+      say.warning(
+          "unverified-run",
+          "Run %s is NOT verified, so you do not get its model: %s",
+          run.id(),
+          e.getMessage());
     } catch (IllegalArgumentException e) {
-      say.accept(
-          Diagnostic.warning(
-              "unusable-model",
-              "The model of %s cannot be used here: %s",
-              run.id(),
-              e.getMessage()));
+      say.warning(
+          "unusable-model", "The model of %s cannot be used here: %s", run.id(), e.getMessage());
     } catch (IOException | UnreadableLogException e) {
-      say.accept(
-          Diagnostic.info(
-              "The model of %s cannot be stored yet: %s", run.id(), UserError.sentence(e)));
+      say.info("The model of %s cannot be stored yet: %s", run.id(), UserError.sentence(e));
       return false;
     }
     return true;
@@ -180,14 +172,13 @@ final class FinishedRuns {
   private void warnIfTooLarge(String series, DeviceBudget budget) {
     store
         .bestBeyond(series, budget)
-        .map(
+        .ifPresent(
             name ->
-                Diagnostic.warning(
+                say.warning(
                     "over-budget",
                     "You keep model %s, although it does not fit %s.",
                     name,
-                    budget.options()))
-        .ifPresent(say);
+                    budget.options()));
   }
 
   private Assessment.Level assess(RunView view) {
@@ -197,8 +188,7 @@ final class FinishedRuns {
   }
 
   private void sayNoGain(TrainingPlan run) {
-    say.accept(
-        Diagnostic.info("Run %s produced no better model, so nothing changes for you.", run.id()));
+    say.info("Run %s produced no better model, so nothing changes for you.", run.id());
   }
 
   /**
@@ -226,10 +216,9 @@ final class FinishedRuns {
     }
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view).rounded();
     if (!card.budget().holds(card.model())) {
-      say.accept(
-          Diagnostic.info(
-              "Run %s ended before its model fitted %s, so nothing changes for you.",
-              run.id(), card.budget().options()));
+      say.info(
+          "Run %s ended before its model fitted %s, so nothing changes for you.",
+          run.id(), card.budget().options());
       return;
     }
     replay.growingSums().ifPresent(card::warn);
@@ -245,10 +234,9 @@ final class FinishedRuns {
           view, origin.series(), card.verified(sums + " " + origin.trust().sentence), replay.sum());
     } catch (Provenance.UnverifiedException e) {
       String name = store.add(claimedSeries, card.unverified(e.getMessage()));
-      say.accept(
-          Diagnostic.info(
-              "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'.",
-              name, e.getMessage()));
+      say.info(
+          "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'.",
+          name, e.getMessage());
     }
   }
 }

@@ -6,6 +6,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.DifferencingGuard;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.Dataset;
 import io.coppice.learning.export.Predictions;
@@ -29,7 +30,6 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +44,7 @@ public final class LocalBaseline {
   private final PartnerHome home;
   private final EventLog log;
   private final SharedDevice device;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
   private final LocalDataSource data;
   private final PersonalModels personal;
 
@@ -60,11 +60,7 @@ public final class LocalBaseline {
   private Duration pause = FIRST_PAUSE;
 
   public LocalBaseline(
-      PartnerHome home,
-      EventLog log,
-      SharedDevice device,
-      LocalDataSource data,
-      Consumer<Diagnostic> say) {
+      PartnerHome home, EventLog log, SharedDevice device, LocalDataSource data, Notifier say) {
     this.home = home;
     this.log = log;
     this.device = device;
@@ -137,7 +133,7 @@ public final class LocalBaseline {
     lastLook = Instant.now();
     pause = untilRetry;
     try {
-      if (finished.takeNew((view, series, card, sum) -> choose(view, series, card, sum))) {
+      if (finished.takeNew(this::choose)) {
         pause = MAX_PAUSE;
       }
     } catch (InterruptedException e) {
@@ -164,23 +160,20 @@ public final class LocalBaseline {
     int count = guard.used(fitted, false).size();
     if (count > 0 && others.size() > 0) {
       TrainedModel model = TrainedModels.of(log, run, TrainedModels.best(log, view));
-      say.accept(
-          Diagnostic.info(
-              "%s has %s on your %s, and %s on your earlier data.",
-              run.id(),
-              new Predictions(model, fresh).score(),
-              Figures.count(count, "new sample"),
-              new Predictions(model, guard.used(data, true)).score()));
       Dataset earlier = guard.used(data, true);
+      say.info(
+          "%s has %s on your %s, and %s on your earlier data.",
+          run.id(),
+          new Predictions(model, fresh).score(),
+          Figures.count(count, "new sample"),
+          new Predictions(model, earlier).score());
       float[] initial = Personalisation.initial(log, run);
       TrainedModel alone =
           Personalisation.of(run, model, initial, earlier, Optional.of(fresh), this::awaitIdle)
               .aloneModel();
-      say.accept(
-          Diagnostic.info(
-              "A model trained only on your earlier data has "
-                  + new Predictions(alone, fresh).score()
-                  + " on the new samples."));
+      say.info(
+          "A model trained only on your earlier data has %s on the new samples.",
+          new Predictions(alone, fresh).score());
     }
   }
 
@@ -193,12 +186,11 @@ public final class LocalBaseline {
     try {
       return sum.map(totals -> card.knowing(run, totals, photos, false)).orElse(card);
     } catch (IllegalArgumentException e) {
-      say.accept(
-          Diagnostic.warning(
-              "no-novelty-detector",
-              "The model of %s cannot answer 'unknown': %s",
-              run.id(),
-              e.getMessage()));
+      say.warning(
+          "no-novelty-detector",
+          "The model of %s cannot answer 'unknown': %s",
+          run.id(),
+          e.getMessage());
       return card;
     }
   }
@@ -212,7 +204,7 @@ public final class LocalBaseline {
         run.continuesFrom().isEmpty() ? LabelCheck.doubt(log, view, run, train) : Optional.empty();
     doubt.ifPresent(say);
     boolean isWarned = doubt.filter(line -> line.code().equals(LabelCheck.SWAPPED)).isPresent();
-    Consumer<Diagnostic> once =
+    Notifier once =
         line -> {
           if (!isWarned || !line.code().equals(LabelCheck.SWAPPED)) {
             say.accept(line);
@@ -242,9 +234,7 @@ public final class LocalBaseline {
     } catch (CancellationException e) {
       throw e;
     } catch (RuntimeException | OutOfMemoryError e) {
-      say.accept(
-          Diagnostic.info(
-              "%s is not compared with training alone: %s", run.id(), UserError.sentence(e)));
+      say.info("%s is not compared with training alone: %s", run.id(), UserError.sentence(e));
     }
   }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
@@ -18,7 +19,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -31,12 +31,7 @@ import java.util.stream.Stream;
  * @param isUnseen whether {@code own} are test data
  */
 record ModelChoice(
-    ModelStore store,
-    String series,
-    Dataset train,
-    Dataset own,
-    boolean isUnseen,
-    Consumer<Diagnostic> say) {
+    ModelStore store, String series, Dataset train, Dataset own, boolean isUnseen, Notifier say) {
 
   /**
    * Training data favour a model that overfits. So only a larger loss on them overrules the run's
@@ -56,10 +51,7 @@ record ModelChoice(
     // The older model judges the labels: a hostile partner may have turned the new one around.
     Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
     doubt.ifPresent(
-        why ->
-            say.accept(
-                Diagnostic.info(
-                    "Skipped testing " + common.model().run() + " on your data, because " + why)));
+        why -> say.info("Skipped testing %s on your data, because %s", common.model().run(), why));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
       test(common, own, isUnseen);
@@ -93,13 +85,12 @@ record ModelChoice(
               "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
                   .formatted(best.orElseThrow(), budget.options(), name, price.orElse(""))));
     }
-    say.accept(
-        Diagnostic.info(
-            objection.isPresent() && !isOutgrown
-                ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
-                    .formatted(best.orElseThrow(), name, objection.get())
-                : promote(name, isOutgrown)));
-    store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
+    say.info(
+        objection.isPresent() && !isOutgrown
+            ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
+                .formatted(best.orElseThrow(), name, objection.get())
+            : promote(name, isOutgrown));
+    store.updateSharedCopy().ifPresent(say::info);
     common.roundingLoss().ifPresent(say);
     common.rareClasses().forEach(say);
     return name;
@@ -131,12 +122,8 @@ record ModelChoice(
       OnnxFile.read(store.common(name));
       return true;
     } catch (DataFormatException e) {
-      say.accept(
-          Diagnostic.info(
-              "Model "
-                  + name
-                  + " cannot be read, so it is left out of the comparison: "
-                  + e.getMessage()));
+      say.info(
+          "Model %s cannot be read, so it is left out of the comparison: %s", name, e.getMessage());
       return false;
     }
   }
@@ -268,12 +255,11 @@ record ModelChoice(
           Diagnostic.warning(
               "biased-model",
               "The common model's totals or probabilities are clearly biased on its owner's data."));
-      say.accept(
-          Diagnostic.warning(
-              "biased-model",
-              "The common model of %s is biased on your data: %s. Your site may differ from the others; if not, tell the operator.",
-              offered.run(),
-              text(offered, clear.get())));
+      say.warning(
+          "biased-model",
+          "The common model of %s is biased on your data: %s. Your site may differ from the others; if not, tell the operator.",
+          offered.run(),
+          text(offered, clear.get()));
     }
   }
 

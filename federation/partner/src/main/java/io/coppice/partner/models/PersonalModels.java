@@ -4,6 +4,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -27,7 +28,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -64,7 +64,7 @@ final class PersonalModels {
   private final LocalDataSource data;
   private final Runnable pause;
   private final InstantSource clock;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
   private final Throttle throttle;
 
   /** By series: the state that this process has dealt with last. */
@@ -81,11 +81,7 @@ final class PersonalModels {
    *     CancellationException}
    */
   PersonalModels(
-      PartnerHome home,
-      LocalDataSource data,
-      Runnable pause,
-      InstantSource clock,
-      Consumer<Diagnostic> say) {
+      PartnerHome home, LocalDataSource data, Runnable pause, InstantSource clock, Notifier say) {
     this.home = home;
     this.store = new ModelStore(home);
     this.data = data;
@@ -124,9 +120,7 @@ final class PersonalModels {
       retryAt = clock.instant().plus(AFTER_FAILURE);
       if (!toldFailure.equals(UserError.sentence(e))) {
         toldFailure = UserError.sentence(e);
-        say.accept(
-            Diagnostic.warning(
-                "outdated-model", "An outdated model cannot be replaced yet: %s", toldFailure));
+        say.warning("outdated-model", "An outdated model cannot be replaced yet: %s", toldFailure);
       }
     }
   }
@@ -174,12 +168,11 @@ final class PersonalModels {
   }
 
   private void fallBack(String base) {
-    say.accept(
-        Diagnostic.warning(
-            "personal-model-deleted",
-            "Your personal model may hold erased rows, and no new one can be made. So it is deleted, and %s is the common model of %s.",
-            promote(base),
-            base));
+    say.warning(
+        "personal-model-deleted",
+        "Your personal model may hold erased rows, and no new one can be made. So it is deleted, and %s is the common model of %s.",
+        promote(base),
+        base);
   }
 
   private Path promote(String name) {
@@ -302,10 +295,8 @@ final class PersonalModels {
           store.addPersonal(
               base, personal, common, RowHashes.of(train, test, common.model().data()));
       if (isStillWanted()) {
-        say.accept(
-            Diagnostic.info(
-                "%s is now the %s model of %s.",
-                promote(name), isBlend ? "blended" : "adapted", base));
+        say.info(
+            "%s is now the %s model of %s.", promote(name), isBlend ? "blended" : "adapted", base);
       }
     }
 
@@ -321,7 +312,7 @@ final class PersonalModels {
       if (holdsErasedRows(false)) {
         fallBack(base);
       } else {
-        say.accept(Diagnostic.info("%s is now the common model of %s.", promote(base), base));
+        say.info("%s is now the common model of %s.", promote(base), base);
       }
     }
 
@@ -329,19 +320,17 @@ final class PersonalModels {
      * The previous personal model stays if it has the same base, and none of its rows is erased.
      */
     void giveUp(String why, boolean mayBeConverted) {
-      say.accept(
-          Diagnostic.warning(
-              "not-personalised", "%s is not personalised with your newest rows: %s", base, why));
+      say.warning(
+          "not-personalised", "%s is not personalised with your newest rows: %s", base, why);
       if (!store.bestOf(series).equals(Optional.of(base + ModelStore.ADAPTED))
           || holdsErasedRows(mayBeConverted)) {
         keepCommon();
       } else {
-        say.accept(
-            Diagnostic.info(
-                "Your previous personal model stays.%s",
-                holdsErasedRows(false)
-                    ? " Most of its rows look different now, so it may still hold erased ones."
-                    : ""));
+        say.info(
+            "Your previous personal model stays.%s",
+            holdsErasedRows(false)
+                ? " Most of its rows look different now, so it may still hold erased ones."
+                : "");
       }
     }
 

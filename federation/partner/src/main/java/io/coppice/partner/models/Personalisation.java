@@ -4,12 +4,12 @@ import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.model.Mask;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
 import io.coppice.data.Dataset;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.HoldOut;
@@ -40,7 +40,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.function.Consumer;
 import java.util.function.DoubleFunction;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
@@ -399,10 +398,10 @@ public record Personalisation(
   }
 
   /** Tells the owner the {@link #report}, and adds it to the common model's card. */
-  void tell(ModelCard card, Consumer<Diagnostic> say) {
+  void tell(ModelCard card, Notifier say) {
     List<String> report = report();
-    say.accept(Diagnostic.info("%s, %s", model.run(), report.getFirst()));
-    report.stream().skip(1).forEach(line -> say.accept(Diagnostic.info("%s", line)));
+    say.info("%s, %s", model.run(), report.getFirst());
+    report.stream().skip(1).forEach(line -> say.info("%s", line));
     report.forEach(writeScores(card.json().putObject("joining")).putArray("report")::add);
   }
 

@@ -1,7 +1,7 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.consent.CohortHistory;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.protocol.RefusedException;
 import io.coppice.run.settings.DisclosureLimits;
@@ -13,7 +13,6 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -62,20 +61,18 @@ final class HashedCohorts {
   }
 
   /** The present samples that a private run without noise may use. */
-  int[] choose(Consumer<Diagnostic> say) {
+  int[] choose(Notifier say) {
     BitSet chosen = history.choose(bits(IntStream.range(0, numbers.length)), SECRET);
     int waiting = numbers.length - chosen.cardinality();
     if (waiting > 0) {
-      say.accept(
-          Diagnostic.info(
-              "%d of your %d samples wait until at least %d change at once, because comparing sums could otherwise reveal one.",
-              waiting, numbers.length, MIN));
+      say.info(
+          "%d of your %d samples wait until at least %d change at once, because comparing sums could otherwise reveal one.",
+          waiting, numbers.length, MIN);
     } else if (2 * chosen.get(0, known).cardinality()
         < Math.min(numbers.length, last.cardinality())) {
-      say.accept(
-          Diagnostic.info(
-              "Most of your samples count as new. If you have only scaled them differently, the really new ones cannot be found: change at least %d at once.",
-              MIN));
+      say.info(
+          "Most of your samples count as new. If you have only scaled them differently, the really new ones cannot be found: change at least %d at once.",
+          MIN);
     }
     return IntStream.range(0, numbers.length).filter(i -> chosen.get(numbers[i])).toArray();
   }

@@ -5,6 +5,7 @@ import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.keeper.KeeperService;
@@ -33,7 +34,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 
 /**
  * Finds the weights that a trainer's owner waits for, and when it may leave without stranding
@@ -56,7 +56,7 @@ public final class TrainerResult {
       TrainerWorkload workload,
       AgentService agent,
       KeeperService keeper,
-      Consumer<Diagnostic> say) {}
+      Notifier say) {}
 
   private final Parts partner;
   private final EventLog log;

@@ -2,8 +2,8 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RunFacts;
 import io.coppice.data.BatchSequence;
@@ -12,7 +12,6 @@ import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.TrainingPlan;
 import java.security.SecureRandom;
 import java.util.Arrays;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /** Chooses which of a trainer's samples each round of one run uses. */
@@ -29,7 +28,7 @@ final class TrainerSamples {
   private final Trainer trainer;
   private final PartnerHome home;
   private final ConsentPolicy consent;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
 
   private int count;
 
@@ -39,11 +38,7 @@ final class TrainerSamples {
   private int[] usable;
 
   TrainerSamples(
-      TrainingPlan run,
-      Trainer trainer,
-      PartnerHome home,
-      ConsentPolicy consent,
-      Consumer<Diagnostic> say) {
+      TrainingPlan run, Trainer trainer, PartnerHome home, ConsentPolicy consent, Notifier say) {
     this.run = run;
     this.trainer = trainer;
     this.home = home;

@@ -2,7 +2,7 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.Diagnostic;
+import io.coppice.consent.Notifier;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.protocol.privacy.FixedPoint;
@@ -15,7 +15,6 @@ import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateWeights;
 import java.util.ConcurrentModificationException;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.slf4j.Logger;
@@ -31,18 +30,14 @@ final class TrainerWork {
   private final TrainingPlan run;
   private final Trainer trainer;
   private final TrainerSamples samples;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
   private final long weight;
 
   /** Since the last upload, in layout order; null if there is none. */
   private float[] importance;
 
   TrainerWork(
-      TrainingPlan run,
-      Trainer trainer,
-      TrainerSamples samples,
-      int sampleCount,
-      Consumer<Diagnostic> say) {
+      TrainingPlan run, Trainer trainer, TrainerSamples samples, int sampleCount, Notifier say) {
     this.run = run;
     this.trainer = trainer;
     this.samples = samples;
@@ -131,12 +126,11 @@ final class TrainerWork {
         length <= sensitivity * round.batches().length,
         "The trainer's sum is longer than clipped gradients can make it.");
     if (length == 0) { // only for the owner, because a refusal would depend on the samples
-      say.accept(
-          Diagnostic.warning(
-              "zero-gradient",
-              "Your data added nothing to round %d of run %s: the trainer failed or returned a zero gradient for every sample.",
-              round.number() + 1,
-              run.id()));
+      say.warning(
+          "zero-gradient",
+          "Your data added nothing to round %d of run %s: the trainer failed or returned a zero gradient for every sample.",
+          round.number() + 1,
+          run.id());
     }
     long[] active = IntStream.of(model.mask().activeIndexes()).mapToLong(i -> sum[i]).toArray();
     float[] delta =
@@ -192,20 +186,18 @@ final class TrainerWork {
     double largest =
         IntStream.range(0, delta.length).mapToDouble(i -> Math.abs(delta[i])).max().orElse(0);
     if (numbers.bytesPerValue() == Short.BYTES && largest > 0 && largest < numbers.unit()) {
-      say.accept(
-          Diagnostic.info(
-              "Round %d: your changes are smaller than their rounding; ask the operator for a run with encoding.bits=0.",
-              round + 1));
+      say.info(
+          "Round %d: your changes are smaller than their rounding; ask the operator for a run with encoding.bits=0.",
+          round + 1);
     }
     warnOfClipping(round, numbers.clipped(run, delta));
   }
 
   private void warnOfClipping(int round, long count) {
     if (count > 0) {
-      say.accept(
-          Diagnostic.info(
-              "Round %d: %d changes were larger than privacy.range, and were clipped.",
-              round + 1, count));
+      say.info(
+          "Round %d: %d changes were larger than privacy.range, and were clipped.",
+          round + 1, count);
     }
   }
 }

@@ -2,8 +2,8 @@ package io.coppice.partner.trainer;
 
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.Workload;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.LabelCheck;
 import io.coppice.protocol.RefusedException;
@@ -37,13 +37,13 @@ public final class TrainerWorkload implements Workload {
 
   private final Trainer trainer;
   private final PartnerHome home;
-  private final Consumer<Diagnostic> say;
+  private final Notifier say;
   private final Set<TrainingPlan> joined = ConcurrentHashMap.newKeySet();
 
   /** Fair, so that runs take turns. */
   private final ReentrantLock turns = new ReentrantLock(true);
 
-  public TrainerWorkload(Trainer trainer, PartnerHome home, Consumer<Diagnostic> say) {
+  public TrainerWorkload(Trainer trainer, PartnerHome home, Notifier say) {
     this.trainer = trainer;
     this.home = home;
     this.say = say;
@@ -75,13 +75,12 @@ public final class TrainerWorkload implements Workload {
     TrainerSamples samples = new TrainerSamples(run, trainer, home, agent.consent(), say);
     int count = inTurn(run, samples::refresh);
     if (!run.isPrivate()) {
-      say.accept(Diagnostic.info("Run " + run.id() + " is open: everybody can read your updates."));
+      say.info("Run " + run.id() + " is open: everybody can read your updates.");
     } else if (run.hasDifferentialPrivacy()) {
-      say.accept(
-          Diagnostic.info(
-              "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less.",
-              run.id(),
-              String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise())));
+      say.info(
+          "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less.",
+          run.id(),
+          String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise()));
     }
     joined.add(run);
     return new Session(log, run, count, new TrainerWork(run, trainer, samples, count, say));
@@ -172,10 +171,8 @@ public final class TrainerWorkload implements Workload {
         LabelCheck.doubt(log, from, () -> inTurn(run, () -> tester.testOwn(run.id(), model)))
             .ifPresent(say);
       } catch (RefusedException e) { // it must not show to others
-        say.accept(
-            Diagnostic.info(
-                "Your labels were not checked with the model of %s: %s",
-                from.getRun(), e.getMessage()));
+        say.info(
+            "Your labels were not checked with the model of %s: %s", from.getRun(), e.getMessage());
       }
     }
 

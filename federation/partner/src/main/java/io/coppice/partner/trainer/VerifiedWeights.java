@@ -1,12 +1,11 @@
 package io.coppice.partner.trainer;
 
 import io.coppice.audit.Lineage;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.TrainingPlan;
-import java.util.function.Consumer;
 
 /** Gives an owner's own network only weights that pass the checks of a partner's current model. */
 public final class VerifiedWeights {
@@ -18,16 +17,13 @@ public final class VerifiedWeights {
    * @throws UserError if their origin is doubtful
    * @throws Violation if a record is wrong or missing
    */
-  public static float[] of(
-      Provenance provenance, TrainingPlan run, int round, Consumer<Diagnostic> say)
+  public static float[] of(Provenance provenance, TrainingPlan run, int round, Notifier say)
       throws InterruptedException {
     if (run.isPrivate()) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
     } else {
-      say.accept(
-          Diagnostic.info(
-              "Run %s is open, so you rely on the operator for who has trained its weights.",
-              run.id()));
+      say.info(
+          "Run %s is open, so you rely on the operator for who has trained its weights.", run.id());
     }
     Lineage.Replay replay = provenance.replay(run, round);
     replay.growingSums().ifPresent(warning -> say.accept(warning.about("Run " + run.id())));

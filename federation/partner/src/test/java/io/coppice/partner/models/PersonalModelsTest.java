@@ -2,10 +2,10 @@ package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.WholeFile;
 import io.coppice.common.model.Mask;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -30,7 +30,6 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.SplittableRandom;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
@@ -49,7 +48,7 @@ class PersonalModelsTest {
   @TempDir private Path shared;
 
   private final List<String> warnings = new ArrayList<>();
-  private final Consumer<Diagnostic> say = note -> warnings.add(note.code());
+  private final Notifier say = note -> warnings.add(note.code());
   private Instant now = Instant.EPOCH;
   private Runnable duringTraining = () -> {};
   private PartnerHome home;
