@@ -5,7 +5,6 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
-import io.coppice.console.common.LoggedModel;
 import io.coppice.console.common.Subcommand;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -85,7 +84,7 @@ final class ModelExportCommand extends Subcommand {
     TrainedModel written = fullSize ? model : CompactModel.of(model);
     try {
       String result = isC ? writeC(written) : writeOnnx(written);
-      LoggedModel.describe(model, out);
+      describe(model);
       model.privacy().lines().forEach(out::println);
       out.println(result);
       if (score.isPresent()) {
@@ -130,5 +129,30 @@ final class ModelExportCommand extends Subcommand {
     return String.format(
         "%s: %s_predict() needs %s of flash for constants, about 1.5 kB for code, and %s of RAM with its input.",
         file, name(), Figures.bytes(code.constantBytes()), Figures.bytes(code.ramBytes()));
+  }
+
+  /** Prints the origin and the density of a model, and whether it computes anything. */
+  private void describe(TrainedModel model) {
+    int broken = 0;
+    for (float parameter : model.parameters()) {
+      broken += Float.isFinite(parameter) ? 0 : 1;
+    }
+    out.printf(
+        "Run %s, after round %d: %s, mask %d, density %s, %s of %s parameters active.%n",
+        model.run(),
+        model.round(),
+        model.architecture().network(),
+        model.maskVersion(),
+        Figures.decimals(model.mask().density(), 4),
+        Figures.count(model.mask().activeParameters()),
+        Figures.count(model.parameters().length));
+    if (broken > 0) {
+      out.println(
+          Diagnostic.warning(
+              "non-finite-parameters",
+              "%s of its parameters are not numbers, so it predicts nothing: its"
+                  + " training diverged, or the file is broken.",
+              Figures.count(broken)));
+    }
   }
 }

@@ -4,15 +4,19 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
-import io.coppice.console.common.LoggedModel;
 import io.coppice.data.Dataset;
 import io.coppice.experiments.demo.Demo;
 import io.coppice.inference.PhotoChecks;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -67,8 +71,7 @@ final class ModelOption {
   ModelCard read(Optional<Dataset> photos) throws Exception {
     if (source.model == null) {
       try (OpenLog open = source.open()) {
-        ModelCard card =
-            LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
+        ModelCard card = find(open.log());
         return photos
             .map(data -> knowing(card, open.log(), data))
             .orElseGet(() -> withDemoPhotos(card));
@@ -80,6 +83,52 @@ final class ModelOption {
               + " model.");
     }
     return UserError.reading("--model", () -> ModelCard.readWithKnown(source.model.file));
+  }
+
+  /**
+   * Folds a run's model, and makes its card. Without a round, that is the best model of a finished
+   * run, or else the newest.
+   *
+   * @throws UserError if the run or the model does not exist
+   */
+  private ModelCard find(EventLog log) throws InterruptedException {
+    String name = runId == null ? "" : " " + runId;
+    TrainingPlan run =
+        TrainingPlans.all(log).reversed().stream()
+            .filter(
+                plan -> runId == null ? plan.algorithm().trainsNetwork() : plan.id().equals(runId))
+            .findFirst()
+            .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
+    RunView view = RunView.of(log, run).settled(log);
+    boolean hasBest = view.finished().isPresent() && !view.isArchived();
+    Optional<Integer> best =
+        hasBest ? view.bestRound().map(RoundProgress::round) : Optional.empty();
+    return ModelCard.of(fold(log, run, Optional.ofNullable(round).or(() -> best)), log, view);
+  }
+
+  private static TrainedModel fold(EventLog log, TrainingPlan run, Optional<Integer> round) {
+    round.ifPresent(wanted -> checkRound(run, wanted));
+    RunModel model =
+        (round.isEmpty() ? RunModels.newest(log, run) : RunModels.after(round.get(), log, run))
+            .orElseThrow(
+                () ->
+                    UserError.failed(
+                        "Run " + run.id() + " has no model yet: the first checkpoint is missing."));
+    if (round.isPresent() && model.round() != round.get()) {
+      throw UserError.failed(
+          "The log of run %s ends with round %d, before round %d.",
+          run.id(), model.round(), round.get());
+    }
+    return TrainedModels.of(log, run, model);
+  }
+
+  private static void checkRound(TrainingPlan run, int round) {
+    int first = run.firstRound() - 1;
+    if (round < first || round > run.lastRound()) {
+      throw UserError.badInput(
+          "--round is %d; run %s has models for %d (the initial model) to %d.",
+          round, run.id(), first, run.lastRound());
+    }
   }
 
   private static ModelCard knowing(ModelCard card, EventLog log, Dataset photos) {
