@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.common.Failures;
 import io.coppice.protocol.RefusedException;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Partner;
@@ -61,10 +62,6 @@ public sealed interface ConsentDecision {
    * @throws RefusedException unless the partner takes part
    */
   default void enforce() {
-    objection()
-        .ifPresent(
-            why -> {
-              throw new RefusedException(why.reason, "%s", why.sentence);
-            });
+    Failures.throwIf(objection(), why -> new RefusedException(why.reason, "%s", why.sentence));
   }
 }

@@ -249,17 +249,14 @@ public final class ConsentRules {
   // The definition
 
   private Optional<ConsentDecision> namedDefinition() {
-    return terms
-        .definition()
-        .filter(named -> !run.digest().startsWith(named))
-        .flatMap(
-            named ->
-                refuse(
-                    AbsenceReason.CONSENT,
-                    "Run %s has the definition %s, but --definition allows only %s.",
-                    run.id(),
-                    shortDigest(),
-                    named));
+    String named = terms.definition().orElse("");
+    return refuseIf(
+        !run.digest().startsWith(named),
+        AbsenceReason.CONSENT,
+        "Run %s has the definition %s, but --definition allows only %s.",
+        run.id(),
+        shortDigest(),
+        named);
   }
 
   private Optional<ConsentDecision> recipe(RunFacts.Start start) {

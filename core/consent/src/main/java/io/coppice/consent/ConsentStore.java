@@ -71,25 +71,22 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   }
 
   static PartnerSets sets(PartnerHome home) {
-    return UserError.reading(
-        () ->
-            home.readJson(
-                    SETS,
-                    PartnerSets.class,
-                    "your answers about partners, also refusals, are forgotten")
-                .orElseGet(
-                    () ->
-                        UserError.reading(
-                            home.file("sets.txt") + " is damaged",
-                            () -> EarlierRefusals.sets(home))));
+    return readAnswers(home, SETS, PartnerSets.class, "partners")
+        .orElseGet(
+            () ->
+                UserError.reading(
+                    home.file("sets.txt") + " is damaged", () -> EarlierRefusals.sets(home)));
   }
 
   private static RunConsent runs(PartnerHome home) {
-    return UserError.reading(
-        () ->
-            home.readJson(
-                    RUNS, RunConsent.class, "your answers about runs, also refusals, are forgotten")
-                .orElseGet(() -> EarlierRefusals.runs(home)));
+    return readAnswers(home, RUNS, RunConsent.class, "runs")
+        .orElseGet(() -> EarlierRefusals.runs(home));
+  }
+
+  private static <T> Optional<T> readAnswers(
+      PartnerHome home, String file, Class<T> type, String subject) {
+    String ifDeleted = "your answers about " + subject + ", also refusals, are forgotten";
+    return UserError.reading(() -> home.readJson(file, type, ifDeleted));
   }
 
   static PreprocessingConsent preprocessing(PartnerHome home) {
@@ -140,12 +137,16 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     Path file = Path.of(budgetFile.orElseThrow() + ".people-" + column);
     PersonBudgets people = read(file, PersonBudgets::new);
     T result = change.apply(people);
+    writeBudget(file, people.text());
+    return result;
+  }
+
+  private void writeBudget(Path file, byte[] text) {
     try {
-      WholeFile.writeSecret(file, people.text());
+      WholeFile.writeSecret(file, text);
     } catch (IOException e) {
       throw unusableBudget();
     }
-    return result;
   }
 
   private <T> T read(Path file, Function<List<String>, T> parser) {
@@ -166,11 +167,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   void write(ConsentState before, ConsentState after) {
     home.ifPresent(folder -> writeAnswers(folder, before, after));
     if (budgetFile.isPresent() && !after.budget().equals(before.budget())) {
-      try {
-        WholeFile.writeSecret(budgetFile.get(), after.budget().text().getBytes(UTF_8));
-      } catch (IOException e) {
-        throw unusableBudget();
-      }
+      writeBudget(budgetFile.get(), after.budget().text().getBytes(UTF_8));
     }
   }
 

@@ -277,13 +277,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Deletes all rows that were pulled from a topic. The owner's files beside them stay. */
   public void deletePulledRows() {
-    try {
-      for (String name : List.of(SNAPSHOT, TRIAL_SNAPSHOT)) {
-        WholeFile.delete(file(name));
-        WholeFile.delete(file(name + ".part"));
-      }
-    } catch (IOException e) {
-      throw cannotWrite(e);
+    for (String name : List.of(SNAPSHOT, TRIAL_SNAPSHOT)) {
+      delete(name);
+      delete(name + ".part");
     }
   }
 
@@ -293,8 +289,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   void endWithdrawal() {
+    delete(WITHDRAWN);
+  }
+
+  private void delete(String name) {
     try {
-      WholeFile.delete(file(WITHDRAWN));
+      WholeFile.delete(file(name));
     } catch (IOException e) {
       throw cannotWrite(e);
     }

@@ -214,8 +214,13 @@ public record PartnerSets(List<Answer> answers) {
 
   /** The keepers of a run, with their keys. */
   public static Set<Partner> keepers(RunDefinition run) {
+    return named(run, run.keepers());
+  }
+
+  /** The partners of a run that have these names, with their keys. */
+  public static Set<Partner> named(RunDefinition run, Collection<String> names) {
     return run.partners().stream()
-        .filter(partner -> run.keepers().contains(partner.getName()))
+        .filter(partner -> names.contains(partner.getName()))
         .collect(Collectors.toSet());
   }
 

@@ -253,12 +253,8 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   boolean isFirstOpen() {
     return isIntact()
         && agreed()
-            .allMatch(
-                agreement ->
-                    agreement
-                        .preprocessing()
-                        .filter(steps -> steps.purpose() != Purpose.TRAINING)
-                        .isPresent());
+            .map(Agreement::preprocessing)
+            .allMatch(steps -> steps.isPresent() && steps.get().purpose() != Purpose.TRAINING);
   }
 
   /**
