@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Optional;
-import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
 
 /** The options for the device's data, and the data that they name. */
@@ -106,8 +105,7 @@ final class DeviceData {
                         .limit(heldOut)
                         .flatMap(group -> Arrays.stream(groups[group]))
                         .collect(BitSet::new, BitSet::set, BitSet::or));
-    int[] kept = IntStream.range(0, own.size()).filter(i -> !chosen.get(i)).toArray();
-    int[] aside = chosen.stream().toArray();
-    return new AgentData(own.subset(kept), Optional.of(own.subset(aside)), Optional.empty());
+    return new AgentData(
+        own.where(i -> !chosen.get(i)), Optional.of(own.where(chosen::get)), Optional.empty());
   }
 }

@@ -1,5 +1,7 @@
 package io.coppice.keeper;
 
+import static java.util.stream.Collectors.toSet;
+
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
@@ -16,7 +18,6 @@ import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -54,10 +55,8 @@ final class Submissions implements AutoCloseable {
    * @return by digest; incomplete if it was stopped
    */
   Map<ByteBuffer, UpdateSubmitted> of(ContributorsNamed named, BooleanSupplier stopped) {
-    Set<ByteBuffer> wanted = new HashSet<>();
-    for (Contributor contributor : named.getContributors()) {
-      wanted.add(contributor.getSubmissionDigest());
-    }
+    Set<ByteBuffer> wanted =
+        named.getContributors().stream().map(Contributor::getSubmissionDigest).collect(toSet());
     Map<ByteBuffer, UpdateSubmitted> found = new HashMap<>();
     while (found.size() < wanted.size() && !stopped.getAsBoolean()) {
       for (LogReader.Entry entry : reader.poll(POLL)) {

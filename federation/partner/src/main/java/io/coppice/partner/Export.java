@@ -1,6 +1,7 @@
 package io.coppice.partner;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -14,7 +15,13 @@ public interface Export {
    * @param isOutdated whether the other system has newer data, so that the previous file must not
    *     be used. After a mere outage, that file is still the newest export
    */
-  record Outcome(Optional<UserError> failure, boolean isOutdated) {}
+  record Outcome(Optional<UserError> failure, boolean isOutdated) {
+
+    /** Throws the failure, for callers that have no previous file to fall back on. */
+    public void throwIfFailed() {
+      Failures.throwIf(failure, error -> error);
+    }
+  }
 
   Path file();
 

@@ -417,7 +417,7 @@ public final class PartnerNode implements AutoCloseable {
       data.readNow();
     } else {
       if (export.isPresent()) {
-        Failures.throwIf(export.get().renew().failure(), failure -> failure);
+        export.get().renew().throwIfFailed();
       }
       data = UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
     }

@@ -387,15 +387,8 @@ final class Questions {
     RunDefinition run = state.run();
     return state
         .named()
-        .map(
-            named ->
-                run.partnersOf(
-                    named.getContributors().stream().map(Contributor::getAgentId).toList()))
-        .map(
-            names ->
-                run.partners().stream()
-                    .filter(partner -> names.contains(partner.getName()))
-                    .collect(Collectors.toSet()));
+        .map(named -> named.getContributors().stream().map(Contributor::getAgentId).toList())
+        .map(agents -> PartnerSets.named(run, run.partnersOf(agents)));
   }
 
   /** Everybody else who has trained a model with one of these partners. */

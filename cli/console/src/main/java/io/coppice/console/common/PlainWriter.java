@@ -68,7 +68,7 @@ public final class PlainWriter extends PrintWriter {
     printRaw(text);
   }
 
-  private static boolean isTerminal() {
+  static boolean isTerminal() {
     return System.console() != null && System.console().isTerminal();
   }
 

@@ -1,7 +1,6 @@
 package io.coppice.console.common;
 
 import io.coppice.common.Figures;
-import java.io.PrintWriter;
 import java.util.Locale;
 
 /**
@@ -18,7 +17,7 @@ public final class ProgressLine implements AutoCloseable {
 
   private final PlainWriter terminal;
   private final String what;
-  private final boolean isTerminal;
+  private final boolean isTerminal = PlainWriter.isTerminal();
   private final long started = System.nanoTime();
   private long due = started + PATIENCE_NANOS;
   private int width;
@@ -27,10 +26,9 @@ public final class ProgressLine implements AutoCloseable {
    * @param terminal takes the line
    * @param what the task, such as {@code export}
    */
-  public ProgressLine(PrintWriter terminal, String what) {
-    this.terminal = terminal instanceof PlainWriter plain ? plain : new PlainWriter(terminal);
+  public ProgressLine(PlainWriter terminal, String what) {
+    this.terminal = terminal;
     this.what = what;
-    this.isTerminal = System.console() != null && System.console().isTerminal();
   }
 
   /**

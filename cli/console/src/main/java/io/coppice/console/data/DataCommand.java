@@ -53,11 +53,7 @@ public final class DataCommand {
       if (!file.toString().endsWith(".jsonl")) {
         throw UserError.badInput("--out is %s; it must end in .jsonl.", file);
       }
-      Optional<UserError> failure =
-          topic.snapshot("TOPIC", address, file).renew(out::println).failure();
-      if (failure.isPresent()) {
-        throw failure.get();
-      }
+      topic.snapshot("TOPIC", address, file).renew(out::println).throwIfFailed();
     }
   }
 

@@ -15,6 +15,7 @@ import io.coppice.data.Feature;
 import io.coppice.data.ImageFormat;
 import io.coppice.data.Notes;
 import io.coppice.data.Proposal;
+import io.coppice.data.Target;
 import io.coppice.data.image.Images;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.table.checks.LabelLeaks;
@@ -32,6 +33,7 @@ import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -141,21 +143,17 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
   private void printSummary(Dataset data, DataSpec spec, Optional<String> testData) {
     Map<String, String> facts = new LinkedHashMap<>();
     spec.label().ifPresent(column -> facts.put("label", column));
-    spec.target()
-        .ifPresentOrElse(
-            target ->
-                facts.put(
-                    "predicts",
-                    "a number with mean %s and standard deviation %s"
-                        .formatted(number(target.mean()), number(target.deviation()))),
-            () ->
-                facts.put(
-                    "classes",
-                    Figures.brief(
-                        classes(data, spec).entrySet().stream()
-                            .map(entry -> entry.getKey() + " (" + count(entry.getValue()) + ")")
-                            .toList(),
-                        WIDTH)));
+    if (spec.target().isPresent()) {
+      Target target = spec.target().get();
+      facts.put(
+          "predicts",
+          "a number with mean %s and standard deviation %s"
+              .formatted(number(target.mean()), number(target.deviation())));
+    } else {
+      List<String> sizes = new ArrayList<>();
+      classes(data, spec).forEach((name, size) -> sizes.add(name + " (" + count(size) + ")"));
+      facts.put("classes", Figures.brief(sizes, WIDTH));
+    }
     List<String> columns = spec.columns().stream().map(Feature::name).toList();
     facts.put(
         "features",

@@ -84,11 +84,7 @@ public final class SnapshotOptions {
   private static void replace(TopicSnapshot snapshot, Path trial)
       throws IOException, InterruptedException {
 
-    Optional<UserError> failure =
-        new TopicSnapshot(snapshot.topic(), snapshot.rows(), trial).renew(_ -> {}).failure();
-    if (failure.isPresent()) {
-      throw failure.get();
-    }
+    new TopicSnapshot(snapshot.topic(), snapshot.rows(), trial).renew(_ -> {}).throwIfFailed();
     WholeFile.move(trial, snapshot.file());
   }
 

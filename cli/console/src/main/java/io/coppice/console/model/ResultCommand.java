@@ -30,6 +30,7 @@ import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -196,12 +197,11 @@ public final class ResultCommand extends Subcommand {
   }
 
   private RunView finished(OpenLog open) {
-    return RunView.of(
-            open.log(),
-            TrainingPlans.all(open.log()).stream()
-                .filter(run -> runId == null ? !run.countsRawValues() : run.id().equals(runId))
-                .toList())
-        .stream()
+    List<TrainingPlan> candidates =
+        TrainingPlans.all(open.log()).stream()
+            .filter(run -> runId == null ? !run.countsRawValues() : run.id().equals(runId))
+            .toList();
+    return RunView.of(open.log(), candidates).stream()
         .filter(view -> view.finished().isPresent())
         .reduce((older, newer) -> newer.lastClosedRound() < 0 ? older : newer)
         .orElseThrow(

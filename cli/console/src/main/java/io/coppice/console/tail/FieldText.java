@@ -52,8 +52,13 @@ final class FieldText {
 
   /** The event of an entry. The entry itself only adds the run, which the key also has. */
   private static IndexedRecord event(IndexedRecord record) {
-    Schema.Field field = record.getSchema().getField("event");
-    return field != null && record.get(field.pos()) instanceof IndexedRecord event ? event : record;
+    return field(record, "event") instanceof IndexedRecord event ? event : record;
+  }
+
+  /** The value of a field; null if the record has no such field. */
+  static Object field(IndexedRecord record, String name) {
+    Schema.Field field = record.getSchema().getField(name);
+    return field == null ? null : record.get(field.pos());
   }
 
   private static String named(IndexedRecord record) {
@@ -143,8 +148,8 @@ final class FieldText {
   }
 
   /** A public key by its SHA-256, since all keys of one kind begin with the same bytes. */
-  static String key(ByteBuffer key) {
-    return key.hasRemaining() ? digest(ContentDigest.ofBytes(key)) : "none";
+  private static String key(ByteBuffer key) {
+    return digest(ContentDigest.ofBytes(key));
   }
 
   /** A number with four significant digits, without trailing zeros. */

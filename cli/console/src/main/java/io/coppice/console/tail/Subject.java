@@ -45,12 +45,10 @@ record Subject(OptionalInt round, Set<String> agents) {
     if (record instanceof InitialPruningProgress) {
       return OptionalInt.of(INITIAL_PRUNING);
     }
-    Schema.Field round = record.getSchema().getField("round");
-    if (round != null && record.get(round.pos()) instanceof Integer number) {
+    if (FieldText.field(record, "round") instanceof Integer number) {
       return OptionalInt.of(number);
     }
-    Schema.Field event = record.getSchema().getField("event");
-    return event != null && record.get(event.pos()) instanceof IndexedRecord inner
+    return FieldText.field(record, "event") instanceof IndexedRecord inner
         ? round(inner)
         : OptionalInt.empty();
   }

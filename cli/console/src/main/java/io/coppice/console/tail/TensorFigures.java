@@ -5,7 +5,6 @@ import io.coppice.protocol.LogTensors;
 import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.Optional;
-import org.apache.avro.Schema;
 import org.apache.avro.generic.IndexedRecord;
 
 /**
@@ -27,11 +26,11 @@ record TensorFigures(int count, float min, float max, double norm, int nonZero) 
    */
   static Optional<TensorFigures> of(IndexedRecord record, ByteBuffer tensor) {
     Encoding encoding =
-        field(record, "encoding") instanceof TensorEncoding named
+        FieldText.field(record, "encoding") instanceof TensorEncoding named
             ? LogTensors.encoding(named)
             : Encoding.FLOAT32;
     int count =
-        field(record, "valueCount") instanceof Integer named
+        FieldText.field(record, "valueCount") instanceof Integer named
             ? named
             : (int) (tensor.remaining() / encoding.bytesPerValue());
     if (encoding.fault(tensor, count).isPresent()) {
@@ -40,11 +39,6 @@ record TensorFigures(int count, float min, float max, double norm, int nonZero) 
     float[] values = new float[count];
     encoding.decode(tensor, values, 0, count);
     return Optional.of(of(values));
-  }
-
-  private static Object field(IndexedRecord record, String name) {
-    Schema.Field field = record.getSchema().getField(name);
-    return field == null ? null : record.get(field.pos());
   }
 
   private static TensorFigures of(float[] values) {

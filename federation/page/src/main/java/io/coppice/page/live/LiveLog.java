@@ -95,12 +95,9 @@ public final class LiveLog implements AutoCloseable {
       try (LogReader reader = new LogReader(log.cluster())) {
         runs = state;
         // The ledger names the agents, so it is read before their reports.
-        reader.followFromStart(Topic.RUNS);
-        readToEnd(reader, Topic.RUNS);
-        reader.followFromStart(Topic.ROUNDS);
-        readToEnd(reader, Topic.ROUNDS);
-        reader.followFromStart(Topic.ROSTERS);
-        readToEnd(reader, Topic.ROSTERS);
+        readWhole(reader, Topic.RUNS);
+        readWhole(reader, Topic.ROUNDS);
+        readWhole(reader, Topic.ROSTERS);
         reader.followFromStart(Topic.MASKS);
         reader.followFromStart(Topic.METRICS);
         reader.followSince(List.of(Topic.SUBMISSIONS), state.openSince());
@@ -118,7 +115,8 @@ public final class LiveLog implements AutoCloseable {
       }
     }
 
-    private void readToEnd(LogReader reader, Topic topic) {
+    private void readWhole(LogReader reader, Topic topic) {
+      reader.followFromStart(topic);
       while (!stopped && !reader.hasReachedEnd(topic)) {
         poll(reader);
       }

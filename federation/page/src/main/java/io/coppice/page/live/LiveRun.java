@@ -72,7 +72,10 @@ final class LiveRun {
   private record Mask(long version, LogPosition position, ObjectNode json) {}
 
   private final RunView view;
-  private final List<String> agents = new ArrayList<>();
+
+  /** One event for each agent that has joined, by its number. */
+  private final List<Event> agents = new ArrayList<>();
+
   private final Map<String, Integer> numbers = new HashMap<>();
 
   /** The submissions of the newest round, and of rounds that the ledger has not reached yet. */
@@ -81,9 +84,6 @@ final class LiveRun {
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();
   private final TreeMap<Integer, Mask> masks = new TreeMap<>();
   private final Deque<Event> events = new ArrayDeque<>();
-
-  /** The version in which each agent joined. */
-  private final List<Long> joinedIn = new ArrayList<>();
 
   private final long addedIn;
   private long version;
@@ -157,8 +157,8 @@ final class LiveRun {
 
   private void join(String agentId) {
     if (numbers.putIfAbsent(agentId, agents.size()) == null) {
-      agents.add(agentId);
-      joinedIn.add(version);
+      ObjectNode json = JSON.createObjectNode().put("agent", agents.size()).put("name", agentId);
+      agents.add(new Event(version, json));
     }
   }
 
@@ -317,7 +317,7 @@ final class LiveRun {
             .filter(MetricsSummary::isJudged)
             .map(verdict -> Math.max(0, verdict.score()))
             .toList();
-    int step = Math.max(1, (scores.size() + CURVE_POINTS - 1) / CURVE_POINTS);
+    int step = Math.max(1, Math.ceilDiv(scores.size(), CURVE_POINTS));
     List<Double> points = new ArrayList<>();
     for (int i = scores.size() - 1; i >= 0; i -= step) {
       points.add(Math.round(scores.get(i) * 1e4) / 1e4);
@@ -336,11 +336,7 @@ final class LiveRun {
       json.set("about", about());
     }
     ArrayNode joined = json.putArray("agents");
-    for (int agent = 0; agent < agents.size(); agent++) {
-      if (joinedIn.get(agent) > since) {
-        joined.addObject().put("agent", agent).put("name", agents.get(agent));
-      }
-    }
+    agents.stream().filter(a -> a.version > since).forEach(a -> joined.add(a.json));
     ArrayNode changed = json.putArray("rounds");
     rounds.forEach(
         (number, round) -> {

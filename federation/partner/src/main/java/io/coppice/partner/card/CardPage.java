@@ -18,7 +18,6 @@ import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.DoubleStream;
@@ -209,7 +208,7 @@ final class CardPage {
             : Notation.plain(knots.get(0).asDouble())
                 + " to "
                 + Notation.plain(knots.get(knots.size() - 1).asDouble());
-    return column.path("name").asText() + (values.isEmpty() ? "" : " (" + values + ")");
+    return name(column) + (values.isEmpty() ? "" : " (" + values + ")");
   }
 
   /** Returns the values for {@code results.mustache}, or nothing if the card lacks this test. */
@@ -292,7 +291,7 @@ final class CardPage {
         cells.add(
             Map.of(
                 "colour", column == row ? "leaf" : "bad",
-                "share", String.format(Locale.ROOT, "%.2f", Math.sqrt(count.asInt() / samples)),
+                "share", Figures.decimals(Math.sqrt(count.asInt() / samples), 2),
                 "count", count(count)));
       }
       rows.add(new Row(name(classes.get(row)), cells));
@@ -317,7 +316,7 @@ final class CardPage {
     double min = range.getMin();
     double span = Math.max(range.getMax() - min, Double.MIN_NORMAL);
     Function<JsonNode, String> place =
-        value -> String.format(Locale.ROOT, "%.1f", 100 * (value.asDouble() - min) / span);
+        value -> Figures.decimals(100 * (value.asDouble() - min) / span, 1);
     List<?> ticks =
         IntStream.of(0, 50, 100)
             .mapToObj(
@@ -353,7 +352,7 @@ final class CardPage {
   }
 
   private static String count(JsonNode value) {
-    return String.format(Locale.ROOT, "%,d", value.asInt());
+    return Figures.count(value.asInt());
   }
 
   private static String name(JsonNode item) {

@@ -52,7 +52,6 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -550,15 +549,14 @@ public record ModelCard(
 
   /** What speaks against the model. */
   public List<Diagnostic> warnings() {
-    return Stream.concat(
-            IntStream.range(0, json.path("warnings").size())
-                .mapToObj(
-                    i ->
-                        Diagnostic.warning(
-                            json.path("warningCodes").path(i).asText("other"),
-                            json.get("warnings").get(i).asText())),
-            Stream.concat(roundingLoss().stream(), rareClasses().stream()))
-        .toList();
+    List<Diagnostic> warnings = new ArrayList<>();
+    for (int i = 0; i < json.path("warnings").size(); i++) {
+      String code = json.path("warningCodes").path(i).asText("other");
+      warnings.add(Diagnostic.warning(code, json.get("warnings").get(i).asText()));
+    }
+    roundingLoss().ifPresent(warnings::add);
+    warnings.addAll(rareClasses());
+    return warnings;
   }
 
   /** Warnings about rare classes that are seldom the answer, unless a threshold is set. */

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.PlainText;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.common.user.UserError;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -122,9 +123,7 @@ public final class Pipe {
   }
 
   static byte[] bytes(float[] values) {
-    ByteBuffer bytes = ByteBuffer.allocate(Float.BYTES * values.length);
-    bytes.order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer().put(values);
-    return bytes.array();
+    return Encoding.FLOAT32.encode(values, 0, values.length).array();
   }
 
   void send(ObjectNode fields, byte[]... arrays) {
