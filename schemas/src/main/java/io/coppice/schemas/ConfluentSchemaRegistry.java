@@ -113,8 +113,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       throw e.getStatus() == UNAUTHORIZED || e.getStatus() == FORBIDDEN
           ? unregistered(subject, e)
           : refused(e, "refused the schema of " + subject);
-    } catch (IOException e) {
-      throw unreachable(e);
     }
   }
 
@@ -137,8 +135,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         return Optional.empty();
       }
       throw refused(e, "refused the schema of " + subject);
-    } catch (IOException e) {
-      throw unreachable(e);
     }
   }
 
@@ -172,8 +168,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     } catch (UnusableSchemaException e) {
       unusable.put(id, e.getMessage());
       throw e;
-    } catch (IOException e) {
-      throw unreachable(e);
     }
   }
 
@@ -188,8 +182,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         return false;
       }
       throw refused(e, "did not return the schema with id " + id);
-    } catch (IOException e) {
-      throw unreachable(e);
     }
   }
 
@@ -198,7 +190,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     return url;
   }
 
-  private Optional<Schema> lookUp(int id) throws IOException {
+  private Optional<Schema> lookUp(int id) {
     if (id < 0) {
       return Optional.empty();
     }
@@ -231,7 +223,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
    * write one with an unused id, and later make it readable under a subject of its own. So the id
    * must belong to our subject, as with Confluent's schema validation on brokers.
    */
-  private void checkSubject(int id, ParsedSchema schema) throws IOException {
+  private void checkSubject(int id, ParsedSchema schema) {
     try {
       if (send(() -> client.getId(submissionsSubject, schema)) == id) {
         return;
@@ -303,8 +295,6 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
           throw e.getStatus() == NOT_FOUND
               ? new UnusableSchemaException("its schema refers to one that the registry lacks")
               : refused(e, "did not return the schema of " + reference.getSubject());
-        } catch (IOException e) {
-          throw unreachable(e);
         }
       }
     }
@@ -314,12 +304,14 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     }
 
     /** Whether the registry returns this schema, or says that it has none. Bypasses the cache. */
-    boolean answersFor(int id) throws IOException {
+    boolean answersFor(int id) {
       try {
         fetch(id);
         return true;
       } catch (RestClientException e) {
         return e.getErrorCode() == SCHEMA_NOT_FOUND;
+      } catch (IOException e) {
+        throw unreachable(e);
       }
     }
   }
@@ -328,7 +320,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
    * A restarted Apicurio answers before it has its schemas. It counts as unreachable until then, so
    * that readers retry a valid record instead of rejecting it.
    */
-  private void checkLoaded() throws IOException {
+  private void checkLoaded() {
     if (System.nanoTime() - nextCheckNanos < 0) {
       return;
     }
@@ -342,7 +334,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     nextCheckNanos = System.nanoTime() + BETWEEN_CHECKS.toNanos();
   }
 
-  private boolean isEmpty() throws IOException {
+  private boolean isEmpty() {
     try {
       return send(() -> client.getAllSubjects()).isEmpty();
     } catch (RestClientException _) {
@@ -355,13 +347,13 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
   }
 
   /** Retries after a timeout, because a busy registry may leave its first requests unanswered. */
-  private static <T> T send(Request<T> request) throws IOException, RestClientException {
+  private <T> T send(Request<T> request) throws RestClientException {
     for (int attempt = 1; ; attempt++) {
       try {
         return request.send();
-      } catch (SocketTimeoutException e) {
-        if (attempt == ATTEMPTS) {
-          throw e;
+      } catch (IOException e) {
+        if (!(e instanceof SocketTimeoutException) || attempt == ATTEMPTS) {
+          throw unreachable(e);
         }
       }
     }
