@@ -20,6 +20,7 @@ import java.util.Set;
 final class Accumulator {
 
   private final TensorEncoding encoding;
+  private final int size;
   private final ShardSum sum;
   private final List<Long> offsets = new ArrayList<>();
   private final Set<String> agents = new HashSet<>();
@@ -31,6 +32,7 @@ final class Accumulator {
 
   private Accumulator(ShardKind kind, int values, TensorEncoding encoding) {
     this.encoding = encoding;
+    this.size = values;
     this.sum = ShardSum.of(kind, values, encoding);
   }
 
@@ -42,7 +44,7 @@ final class Accumulator {
 
   /** Whether a summand fits the others, and is the first of its sender. */
   boolean takes(Summand summand, TensorEncoding other) {
-    return sum.size() == summand.reference().getValueCount()
+    return size == summand.reference().getValueCount()
         && encoding == other
         && !agents.contains(summand.reference().getAgentId());
   }
@@ -59,7 +61,7 @@ final class Accumulator {
   }
 
   int size() {
-    return sum.size();
+    return size;
   }
 
   ByteBuffer result(RoundClosed closed) {

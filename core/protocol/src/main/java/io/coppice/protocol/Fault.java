@@ -13,12 +13,18 @@ import java.util.Optional;
  */
 public record Fault(RejectReason reason, String field, String detail) {
 
+  private static final int MAX_DETAIL_CHARS = 500;
+
   public Fault(RejectReason reason, String detail) {
     this(reason, "", detail);
   }
 
   public static Fault of(RejectReason reason, String detail, Object... arguments) {
     return new Fault(reason, String.format(Locale.ROOT, detail, arguments));
+  }
+
+  public static Fault malformed(String detail) {
+    return new Fault(RejectReason.MALFORMED, detail);
   }
 
   /** Like {@link #of}, for checks that return an optional fault. */
@@ -33,6 +39,11 @@ public record Fault(RejectReason reason, String field, String detail) {
 
   /** Why an id is not a valid name ({@link LogKeys#nameFault}); empty if it is valid. */
   public static Optional<Fault> ofName(String what, String id) {
-    return LogKeys.nameFault(what, id).map(detail -> new Fault(RejectReason.MALFORMED, detail));
+    return LogKeys.nameFault(what, id).map(Fault::malformed);
+  }
+
+  /** Cuts the text of a fault to 500 characters, because it may quote megabytes of the record. */
+  public static String shortened(String detail) {
+    return detail.length() <= MAX_DETAIL_CHARS ? detail : detail.substring(0, MAX_DETAIL_CHARS);
   }
 }

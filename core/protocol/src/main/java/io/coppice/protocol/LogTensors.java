@@ -80,10 +80,7 @@ public final class LogTensors {
    *     its bitmap
    */
   public static Mask fromLog(ParameterLayout layout, List<LayerMask> layers) {
-    List<byte[]> bitmaps = new ArrayList<>();
-    for (LayerMask layer : layers) {
-      bitmaps.add(Buffers.toArray(layer.getBitmap()));
-    }
+    List<byte[]> bitmaps = layers.stream().map(LayerMask::getBitmap).map(Buffers::toArray).toList();
     Mask mask = Mask.ofBitmaps(layout, bitmaps);
     for (int l = 0; l < layers.size(); l++) {
       ParameterTensor weight = layout.prunable().get(l);

@@ -1,6 +1,7 @@
 package io.coppice.protocol;
 
 import io.coppice.common.model.Shards;
+import io.coppice.schemas.ShardKind;
 
 /**
  * Number of values in an update, and how they are cut into shards.
@@ -16,5 +17,10 @@ public record UpdateShape(Shards shards, int deltaValues, int importanceValues) 
 
   public int importanceShards() {
     return shards.count(importanceValues);
+  }
+
+  /** Length of the whole vector of a kind. */
+  public int values(ShardKind kind) {
+    return kind == ShardKind.DELTA ? deltaValues : importanceValues;
   }
 }

@@ -170,12 +170,7 @@ public final class DefinitionRules {
   }
 
   private void positive(String key, Number value) {
-    problems.expect(
-        value.doubleValue() > 0 && Double.isFinite(value.doubleValue()),
-        key,
-        "%s is %s; it must be above 0.",
-        key,
-        value);
+    mustBe(value.doubleValue() > 0 && Double.isFinite(value.doubleValue()), key, value, "above 0");
   }
 
   /**
@@ -183,26 +178,19 @@ public final class DefinitionRules {
    * optional.
    */
   private void within(String key, Number value, Number low, Number high) {
-    problems.expect(
+    boolean holds =
         value == null
             || (value.doubleValue() >= low.doubleValue()
-                && value.doubleValue() <= high.doubleValue()),
-        key,
-        "%s is %s; it must be from %s to %s.",
-        key,
-        value,
-        low,
-        high);
+                && value.doubleValue() <= high.doubleValue());
+    mustBe(holds, key, value, "from " + low + " to " + high);
   }
 
   private void among(String key, Object value, Object... allowed) {
-    problems.expect(
-        List.of(allowed).contains(value),
-        key,
-        "%s is %s; it must be one of %s.",
-        key,
-        value,
-        List.of(allowed));
+    mustBe(List.of(allowed).contains(value), key, value, "one of " + List.of(allowed));
+  }
+
+  private void mustBe(boolean holds, String key, Object value, String due) {
+    problems.expect(holds, key, "%s is %s; it must be %s.", key, value, due);
   }
 
   /**
@@ -249,19 +237,15 @@ public final class DefinitionRules {
   private void agents() {
     Participation agents = run.getParticipation();
     int asked = Objects.requireNonNullElse(agents.getParticipants(), agents.getExpectedAgents());
-    problems.expect(
-        asked >= 1 && asked <= agents.getExpectedAgents(),
+    int expected = agents.getExpectedAgents();
+    mustBe(
+        asked >= 1 && asked <= expected,
         "agents.participants",
-        "agents.participants is %d; it must be from 1 to agents.expected, %d.",
         asked,
-        agents.getExpectedAgents());
-    problems.expect(
-        agents.getQuorum() <= asked,
-        "agents.quorum",
-        "agents.quorum is %d; it must be at most %s, %d.",
-        agents.getQuorum(),
-        agents.getParticipants() == null ? "agents.expected" : "agents.participants",
-        asked);
+        "from 1 to agents.expected, " + expected);
+    String limit = agents.getParticipants() == null ? "agents.expected" : "agents.participants";
+    int quorum = agents.getQuorum();
+    mustBe(quorum <= asked, "agents.quorum", quorum, "at most " + limit + ", " + asked);
   }
 
   private void link() {

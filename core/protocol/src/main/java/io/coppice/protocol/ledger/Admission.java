@@ -68,7 +68,7 @@ public final class Admission {
         .or(
             () ->
                 FleetCost.fault(run, run.statesCostIn(round), submission.getCostProfile())
-                    .map(why -> new Fault(RejectReason.MALFORMED, why)));
+                    .map(Fault::malformed));
   }
 
   /**
@@ -187,8 +187,7 @@ public final class Admission {
       boolean delta = i < shape.deltaShards();
       ShardKind kind = delta ? ShardKind.DELTA : ShardKind.IMPORTANCE;
       int index = delta ? i : i - shape.deltaShards();
-      int values =
-          shape.shards().length(delta ? shape.deltaValues() : shape.importanceValues(), index);
+      int values = shape.shards().length(shape.values(kind), index);
       ShardDigest shard = shards.get(i);
       if (shard.getKind() != kind || shard.getShard() != index || shard.getValueCount() != values) {
         return fault(

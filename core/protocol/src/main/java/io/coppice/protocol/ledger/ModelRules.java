@@ -100,10 +100,7 @@ public final class ModelRules {
           shard.getShards(),
           values);
     }
-    long weight =
-        run.hasShortLedger()
-            ? closed.getSummary().getTotalWeight()
-            : closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
+    long weight = run.hasShortLedger() ? closed.getSummary().getTotalWeight() : totalWeight(closed);
     if (shard.getTotalWeight() != weight) {
       return inField(
           "totalWeight",
@@ -146,6 +143,11 @@ public final class ModelRules {
             closed.getUnblindings().stream()
                 .map(u -> new Contributor(u.getKeeper(), 1L, u.getSubmissionDigest())))
         .toList();
+  }
+
+  /** The sum of the weights of the contributors that an entry lists. */
+  public static long totalWeight(RoundClosed closed) {
+    return closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
   }
 
   /**

@@ -4,7 +4,6 @@ import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.aggregation.WeightedSum;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.privacy.FixedPoint;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -31,9 +30,6 @@ public sealed interface ShardSum {
         ? new Exact(sum)
         : new OfNumbers(kind, sum);
   }
-
-  /** Number of values. */
-  int size();
 
   /** Adds an update: deltas by weight, uploads as they are. */
   void add(ShardValues values, double weight);
@@ -62,11 +58,6 @@ public sealed interface ShardSum {
   record OfFloats(ShardKind kind, WeightedSum sum) implements ShardSum {
 
     @Override
-    public int size() {
-      return sum.size();
-    }
-
-    @Override
     public void add(ShardValues values, double weight) {
       sum.add(values.floats(), kind == ShardKind.DELTA ? weight : 1);
     }
@@ -74,21 +65,14 @@ public sealed interface ShardSum {
     @Override
     public ByteBuffer result(RoundClosed closed) {
       return encoded(
-          closed, kind, sum.dividedBy(kind == ShardKind.DELTA ? totalWeight(closed) : 1));
-    }
-
-    private static long totalWeight(RoundClosed closed) {
-      return closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
+          closed,
+          kind,
+          sum.dividedBy(kind == ShardKind.DELTA ? ModelRules.totalWeight(closed) : 1));
     }
   }
 
   /** The sum of a private run, in which all updates weigh the same. */
   record OfNumbers(ShardKind kind, IntegerSum sum) implements ShardSum {
-
-    @Override
-    public int size() {
-      return sum.size();
-    }
 
     @Override
     public void add(ShardValues values, double weight) {
@@ -101,7 +85,7 @@ public sealed interface ShardSum {
           closed,
           kind,
           isVoid(closed) || closed.getDropped() != null
-              ? new float[size()]
+              ? new float[sum.size()]
               : sum.times(
                   FixedPoint.of(closed, kind, sum.bytesPerValue()).unit(),
                   kind == ShardKind.DELTA ? closed.getContributors().size() : 1));
@@ -118,11 +102,6 @@ public sealed interface ShardSum {
    * mistake zeros for a real result.
    */
   record Exact(IntegerSum sum) implements ShardSum {
-
-    @Override
-    public int size() {
-      return sum.size();
-    }
 
     @Override
     public void add(ShardValues values, double weight) {

@@ -99,7 +99,7 @@ public final class ShortLedger {
     List<Contributor> contributors = closed.getContributors();
     return new RoundSummary(
         contributors.size(),
-        contributors.stream().mapToLong(Contributor::getWeight).sum(),
+        ModelRules.totalWeight(closed),
         ContentDigest.ofValues("RoundLists", contributors, closed.getFactors()));
   }
 

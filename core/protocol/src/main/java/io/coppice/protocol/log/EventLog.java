@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -136,10 +137,7 @@ public record EventLog(
     Set<Integer> formats = new HashSet<>();
     RecordSource source = transport.source();
     try (LogReader reader = new LogReader(source, _ -> {})) {
-      List<Place> ledger =
-          IntStream.range(0, source.partitions(Topic.ROUNDS))
-              .mapToObj(partition -> new Place(Topic.ROUNDS, partition))
-              .toList();
+      List<Place> ledger = source.places(List.of(Topic.ROUNDS));
       if (source.offsets(ledger, RecordSource.END).values().stream().allMatch(end -> end == 0)) {
         return;
       }
@@ -331,15 +329,6 @@ public record EventLog(
     return records.state();
   }
 
-  /**
-   * A run's present state from its whole ledger, which lists the agents even in a large open run.
-   */
-  public RunState stateWithAgents(RunDefinition run) {
-    RunRecords records = new RunRecords(serdes, run, ignored -> {});
-    read(run, run.ledger(), run.since(), records::ledger);
-    return records.state();
-  }
-
   private RunRecords rounds(RunDefinition run) {
     // Ignored records are not logged here, because followers log them.
     return new RunRecords(serdes, RunState.ofRounds(run), 1, ignored -> {});
@@ -368,25 +357,25 @@ public record EventLog(
    * @param since as in {@link #read}
    */
   public List<UpdateSubmitted> submissions(RunDefinition run, long since) {
-    List<UpdateSubmitted> submissions = new ArrayList<>();
-    RunRecords records = new RunRecords(serdes, run, new IgnoredLog());
-    read(
-        run,
-        Topic.SUBMISSIONS,
-        since,
-        entry -> records.submission(entry).ifPresent(submissions::add));
-    return submissions;
+    return readValid(run, Topic.SUBMISSIONS, since, RunRecords::submission);
   }
 
   /** A run's masks by version. */
   public TreeMap<Integer, MaskPublished> masks(RunDefinition run) {
     TreeMap<Integer, MaskPublished> masks = new TreeMap<>();
-    RunRecords records = new RunRecords(serdes, run, new IgnoredLog());
-    read(
-        run,
-        Topic.MASKS,
-        run.since(),
-        entry -> records.mask(entry).ifPresent(mask -> masks.put(mask.getVersion(), mask)));
+    readValid(run, Topic.MASKS, run.since(), RunRecords::mask)
+        .forEach(mask -> masks.put(mask.getVersion(), mask));
     return masks;
+  }
+
+  private <T> List<T> readValid(
+      RunDefinition run,
+      Topic topic,
+      long since,
+      BiFunction<RunRecords, Entry, Optional<T>> check) {
+    List<T> valid = new ArrayList<>();
+    RunRecords records = new RunRecords(serdes, run, new IgnoredLog());
+    read(run, topic, since, entry -> check.apply(records, entry).ifPresent(valid::add));
+    return valid;
   }
 }

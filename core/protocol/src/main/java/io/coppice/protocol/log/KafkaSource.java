@@ -110,12 +110,10 @@ final class KafkaSource implements RecordSource {
       seek(from);
     }
     List<Entry> entries = new ArrayList<>();
-    poll(atMost)
-        .forEach(
-            record -> {
-              Place place = places.get(new TopicPartition(record.topic(), record.partition()));
-              entries.add(Entry.of(place.topic(), record));
-            });
+    for (var record : poll(atMost)) {
+      Place place = places.get(new TopicPartition(record.topic(), record.partition()));
+      entries.add(Entry.of(place.topic(), record));
+    }
     Map<Place, Long> reached = new HashMap<>();
     long lag = 0;
     for (Place place : from.keySet()) {

@@ -12,8 +12,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 
 /** Follows partitions of the log. Returns committed records only. Used by one thread. */
@@ -114,22 +112,18 @@ public final class LogReader implements AutoCloseable {
    * @param timestamp milliseconds since the epoch
    */
   public void followSince(Collection<Topic> topics, int partition, long timestamp) {
-    follow(topics.stream().map(topic -> new Place(topic, partition)), timestamp);
+    List<Place> places = topics.stream().map(topic -> new Place(topic, partition)).toList();
+    follow(source.offsets(places, timestamp));
   }
 
   /** Follows every partition of the topics from the first record stamped at or after a time. */
   public void followSince(Collection<Topic> topics, long timestamp) {
-    follow(
-        topics.stream()
-            .flatMap(
-                topic -> IntStream.range(0, partitions(topic)).mapToObj(p -> new Place(topic, p))),
-        timestamp);
+    follow(source.offsets(source.places(topics), timestamp));
   }
 
   /** Follows every partition of a topic from a time, but may skip what compaction would delete. */
   public void followNewest(Topic topic, long timestamp) {
-    var places = IntStream.range(0, partitions(topic)).mapToObj(p -> new Place(topic, p));
-    follow(source.newest(places.toList(), timestamp));
+    follow(source.newest(source.places(List.of(topic)), timestamp));
   }
 
   /**
@@ -156,10 +150,6 @@ public final class LogReader implements AutoCloseable {
    */
   public boolean isLast(Entry entry) {
     return entry.offset() == ends.get(new Place(entry.topic(), entry.partition())) - 1;
-  }
-
-  private void follow(Stream<Place> places, long timestamp) {
-    follow(source.offsets(places.toList(), timestamp));
   }
 
   private void follow(Map<Place, Long> from) {

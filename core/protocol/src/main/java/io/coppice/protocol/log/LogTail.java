@@ -21,7 +21,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -115,14 +114,8 @@ public final class LogTail {
 
   /** An empty tail at the end of all topics, except the aggregator's internal ones. */
   public static LogTail atEnd(RecordSource source) {
-    List<Place> places =
-        Stream.of(Topic.values())
-            .filter(topic -> !topic.isInternal())
-            .flatMap(
-                topic ->
-                    IntStream.range(0, source.partitions(topic)).mapToObj(p -> new Place(topic, p)))
-            .toList();
-    return new LogTail(source.offsets(places, RecordSource.END));
+    List<Topic> topics = Stream.of(Topic.values()).filter(topic -> !topic.isInternal()).toList();
+    return new LogTail(source.offsets(source.places(topics), RecordSource.END));
   }
 
   /** The next offset to read in each partition. */

@@ -42,10 +42,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
 
   static void definition(Entry entry, TrainingRun found, int runPartitions)
       throws UnfitRecordException {
-    Optional<String> fault = DefinitionRules.fault(found);
-    if (fault.isPresent()) {
-      throw new UnfitRecordException(Reason.MALFORMED, "%s", fault.get());
-    }
+    throwIf(DefinitionRules.fault(found).map(Fault::malformed));
     String id = found.getRunId();
     throwIf(Fault.ofName("Run id", id));
     if (!id.equals(entry.key()) || entry.partition() != LogKeys.runPartition(id, runPartitions)) {
@@ -75,12 +72,9 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
         || (delta ? shard.getShards() > shards : shard.getShards() != shards)
         || shard.getRound() < run.firstRound()
         || shard.getRound() > run.lastRound()) {
-      throw new UnfitRecordException(
-          Reason.MALFORMED,
+      throw malformed(
           "The run has no round %d with a shard %d of %d.",
-          shard.getRound(),
-          shard.getShard(),
-          shard.getShards());
+          shard.getRound(), shard.getShard(), shard.getShards());
     }
     TensorEncoding encoding = run.aggregateEncoding(shard.getKind());
     int count = shard.getValueCount();
@@ -88,13 +82,9 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
         || count < 1
         || count > run.definition().getShardValues()
         || LogTensors.encoding(encoding).fault(shard.getValues(), count).isPresent()) {
-      throw new UnfitRecordException(
-          Reason.MALFORMED,
+      throw malformed(
           "%d bytes in %s are not %d values of a shard in %s.",
-          shard.getValues().remaining(),
-          shard.getEncoding(),
-          count,
-          encoding);
+          shard.getValues().remaining(), shard.getEncoding(), count, encoding);
     }
     if (!shard.getDigest().equals(ContentDigest.of(shard))) {
       throw new UnfitRecordException(
@@ -124,11 +114,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
   private void checkSender(String agentId, int round) throws UnfitRecordException {
     throwIf(Fault.ofName("Agent id", agentId));
     if (round < RunDefinition.INITIAL_PRUNING_ROUND || round > run.lastRound()) {
-      throw new UnfitRecordException(
-          Reason.MALFORMED,
-          "The run has no round %d, which a record of agent %s names.",
-          round,
-          agentId);
+      throw malformed("The run has no round %d, which a record of agent %s names.", round, agentId);
     }
   }
 
@@ -141,8 +127,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
         throwIf(Fault.ofName("Agent id", progress.getAgentId()));
         if (progress.getEstimatedSeconds() < 0
             || !Double.isFinite(progress.getEstimatedSeconds())) {
-          throw new UnfitRecordException(
-              Reason.MALFORMED, "%s is not a time.", progress.getEstimatedSeconds());
+          throw malformed("%s is not a time.", progress.getEstimatedSeconds());
         }
       }
       default -> {}
@@ -151,11 +136,9 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
         && (evaluated.getSamples() < 1
             || evaluated.getRound() < RunDefinition.INITIAL_PRUNING_ROUND
             || evaluated.getRound() > run.lastRound())) {
-      throw new UnfitRecordException(
-          Reason.MALFORMED,
+      throw malformed(
           "An evaluation after round %d on %d samples is not possible in this run.",
-          evaluated.getRound(),
-          evaluated.getSamples());
+          evaluated.getRound(), evaluated.getSamples());
     }
   }
 
@@ -182,9 +165,8 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
   private static UnfitRecordException misplaced(Entry entry, String what) {
     return new UnfitRecordException(
         Reason.MISPLACED,
-        "%s-%d: key %s holds %s, which does not belong there.",
-        entry.topic().suffix(),
-        entry.partition(),
+        "%s: key %s holds %s, which does not belong there.",
+        Place.of(entry),
         entry.key(),
         what);
   }
@@ -193,5 +175,9 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     if (entry.partition() != run.partitionOf(shard, shardPartitions)) {
       throw misplaced(entry, "shard " + shard);
     }
+  }
+
+  private static UnfitRecordException malformed(String detail, Object... arguments) {
+    return new UnfitRecordException(Reason.MALFORMED, detail, arguments);
   }
 }

@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -39,6 +40,13 @@ public interface RecordSource extends AutoCloseable {
 
   /** Number of partitions of a topic; 0 if the log has no such topic. */
   int partitions(Topic topic);
+
+  /** All partitions of some topics. */
+  default List<Place> places(Collection<Topic> topics) {
+    return topics.stream()
+        .flatMap(topic -> IntStream.range(0, partitions(topic)).mapToObj(p -> new Place(topic, p)))
+        .toList();
+  }
 
   /**
    * Offsets of the first records that were stamped at or after a time. Where there are none, the

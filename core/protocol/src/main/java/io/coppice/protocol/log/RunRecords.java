@@ -138,10 +138,15 @@ public final class RunRecords {
 
   private <T extends SpecificRecord> Optional<T> read(
       Entry entry, RecordSerde<T> serde, Check<T> check) {
+    return read(entry, serde, check, ignored);
+  }
+
+  private static <T extends SpecificRecord> Optional<T> read(
+      Entry entry, RecordSerde<T> serde, Check<T> check, IgnoredRecord.Listener ignored) {
     try {
       return Optional.of(checked(decode(entry, serde), check));
     } catch (UnfitRecordException e) {
-      ignored.ignored(ignored(entry, e));
+      ignored.ignored(new IgnoredRecord(LogPosition.of(entry), e.reason(), e.getMessage()));
       return Optional.empty();
     }
   }
@@ -174,10 +179,6 @@ public final class RunRecords {
     }
   }
 
-  static IgnoredRecord ignored(Entry entry, UnfitRecordException why) {
-    return new IgnoredRecord(LogPosition.of(entry), why.reason(), why.getMessage());
-  }
-
   /**
    * A run's definition from {@link Topic#RUNS}; empty if it is invalid.
    *
@@ -186,15 +187,8 @@ public final class RunRecords {
    */
   public static Optional<RunDefinition> definition(
       Entry entry, LogSerdes serdes, int runPartitions, IgnoredRecord.Listener ignored) {
-    try {
-      TrainingRun run =
-          checked(
-              decode(entry, serdes.runs),
-              found -> RecordChecks.definition(entry, found, runPartitions));
-      return Optional.of(RunDefinition.stated(run, entry.timestamp()));
-    } catch (UnfitRecordException e) {
-      ignored.ignored(ignored(entry, e));
-      return Optional.empty();
-    }
+    Check<TrainingRun> check = found -> RecordChecks.definition(entry, found, runPartitions);
+    return read(entry, serdes.runs, check, ignored)
+        .map(run -> RunDefinition.stated(run, entry.timestamp()));
   }
 }

@@ -72,8 +72,7 @@ public record UpdateRecords(
       ShardKind kind,
       Encoder encoder,
       List<UpdateShard> into) {
-    boolean delta = kind == ShardKind.DELTA;
-    int values = delta ? shape.deltaValues() : shape.importanceValues();
+    int values = shape.values(kind);
 
     for (int s = 0; s < shape.shards().count(values); s++) {
       int count = shape.shards().length(values, s);

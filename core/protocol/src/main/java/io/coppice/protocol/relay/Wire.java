@@ -132,14 +132,13 @@ public final class Wire {
    */
   public static void write(Fetched fetched, OutputStream to) throws IOException {
     DataOutputStream out = new DataOutputStream(to);
-    List<Place> places = new ArrayList<>(fetched.next().keySet());
     Map<Place, Integer> numbers = new HashMap<>();
-    places.forEach(place -> numbers.put(place, numbers.size()));
+    fetched.next().keySet().forEach(place -> numbers.put(place, numbers.size()));
     out.writeUTF(text(fetched.next()));
     out.writeLong(fetched.lag());
     out.writeInt(fetched.entries().size());
     for (Entry entry : fetched.entries()) {
-      out.writeInt(numbers.get(new Place(entry.topic(), entry.partition())));
+      out.writeInt(numbers.get(Place.of(entry)));
       out.writeLong(entry.offset());
       out.writeLong(entry.timestamp());
       writeBytes(out, entry.key() == null ? null : entry.key().getBytes(UTF_8));
