@@ -42,7 +42,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.streams.processor.Cancellable;
 import org.apache.kafka.streams.processor.PunctuationType;
@@ -84,26 +83,13 @@ public final class RoundCoordinator extends TaskProcessor {
           Topic.TICKS,
           Topic.COMMANDS);
 
-  /**
-   * How to handle the records of one topic.
-   *
-   * @param key the key that a record must have, because readers of one run filter by key
-   * @param handler handles a record of a defined run
-   */
-  private record Input<T extends SpecificRecord>(
-      RecordSerde<T> serde,
-      Function<T, String> runId,
-      Function<T, String> key,
-      Handler<T> handler) {}
-
+  /** Handles a record of a defined run. */
   @FunctionalInterface
-  private interface Handler<T> {
+  private interface Handler {
     /**
-     * @param writtenAt timestamp of the record
      * @param at the record's timestamp, or the definition's timestamp if that came later
      */
-    void handle(RunCoordinator run, T record, long writtenAt, long at)
-        throws UnusableRecordException;
+    void handle(RunCoordinator run, SpecificRecord record, long at) throws UnusableRecordException;
   }
 
   /** Goes off once, at the deadline that a run waits for. */
@@ -132,45 +118,6 @@ public final class RoundCoordinator extends TaskProcessor {
    */
   public RoundCoordinator(TaskSetup setup) {
     super(setup, STORE, REJECTS, WAKE_UPS, InputRecords.BY_RUN, Ledgers.TOPICS);
-  }
-
-  private Input<?> input(Topic topic) {
-    return switch (topic) {
-      case COMMANDS ->
-          input(
-              serdes.commands,
-              RunCommand::getRunId,
-              (run, command, writtenAt, at) -> run.command(command, at));
-      case SUBMISSIONS ->
-          input(
-              serdes.submissions,
-              UpdateSubmitted::getRunId,
-              (run, submission, writtenAt, at) -> run.submit(submission, at));
-      case CHECKS ->
-          input(
-              serdes.checks,
-              UpdateChecked::getRunId,
-              (run, check, writtenAt, at) -> run.check(check, at));
-      case DIGESTS -> input(serdes.digests, AggregateDigests::getRunId, this::takeDigests);
-      case TICKS -> input(serdes.ticks, Tick::getRunId, (run, tick, writtenAt, at) -> {});
-      case MASKS ->
-          input(
-              serdes.masks,
-              MaskPublished::getRunId,
-              (run, mask, writtenAt, at) -> run.takeMask(mask));
-      case AGENTS ->
-          new Input<>(
-              serdes.agents,
-              AgentJoined::getRunId,
-              joined -> LogKeys.agent(joined.getRunId(), joined.getAgentId()),
-              RunCoordinator::join);
-      default -> throw new IllegalStateException("not an input: " + topic);
-    };
-  }
-
-  private static <T extends SpecificRecord> Input<T> input(
-      RecordSerde<T> serde, Function<T, String> runId, Handler<T> handler) {
-    return new Input<>(serde, runId, runId, handler);
   }
 
   @Override
@@ -209,11 +156,29 @@ public final class RoundCoordinator extends TaskProcessor {
     if (record.topic() == Topic.RUNS) {
       attempt(record, () -> define(record));
     } else if (record.topic() != Topic.SUBMISSIONS) {
-      attempt(record, () -> route(input(record.topic()), record));
+      attempt(record, () -> take(record));
     } else if (isTooLarge(record)) {
       refuse(record, tooLarge(record));
-    } else if (!attempt(record, () -> route(input(Topic.SUBMISSIONS), record))) {
-      refuse(record, new Fault(RejectReason.MALFORMED, "The submission cannot be checked."));
+    } else if (!attempt(record, () -> take(record))) {
+      refuse(record, Fault.malformed("The submission cannot be checked."));
+    }
+  }
+
+  private void take(RawRecord raw) throws UnusableRecordException {
+    route(raw, (run, record, at) -> dispatch(run, record, raw.timestamp(), at));
+  }
+
+  private void dispatch(RunCoordinator run, SpecificRecord record, long writtenAt, long at)
+      throws UnusableRecordException {
+    switch (record) {
+      case RunCommand command -> run.command(command, at);
+      case UpdateSubmitted submission -> run.submit(submission, at);
+      case UpdateChecked check -> run.check(check, at);
+      case AggregateDigests digests -> takeDigests(run, digests, at);
+      case MaskPublished mask -> run.takeMask(mask);
+      case AgentJoined joined -> run.join(joined, writtenAt, at);
+      case Tick _ -> {} // only advances the time
+      default -> throw new IllegalStateException("not an input: " + record.getSchema().getName());
     }
   }
 
@@ -222,12 +187,8 @@ public final class RoundCoordinator extends TaskProcessor {
    * that can be decoded.
    */
   private void refuse(RawRecord submission, Fault fault) {
-    Input<UpdateSubmitted> refusal =
-        input(
-            serdes.submissions,
-            UpdateSubmitted::getRunId,
-            (run, decoded, writtenAt, at) -> run.refuse(decoded, fault, at));
-    attempt(submission, () -> route(refusal, submission));
+    Handler refusal = (run, record, at) -> run.refuse((UpdateSubmitted) record, fault, at);
+    attempt(submission, () -> route(submission, refusal));
   }
 
   /**
@@ -247,14 +208,13 @@ public final class RoundCoordinator extends TaskProcessor {
   }
 
   /** Decodes a record and checks its size, partition and key. */
-  private <T extends SpecificRecord> T decode(
-      RecordSerde<T> serde, Function<T, String> runIdOf, Function<T, String> keyOf, RawRecord raw)
+  private <T extends SpecificRecord> T decode(RecordSerde<T> serde, RawRecord raw)
       throws UnusableRecordException {
     if (raw.topic() != Topic.SUBMISSIONS && isTooLarge(raw)) {
       throw new UnusableRecordException(tooLarge(raw));
     }
     T record = InputRecords.decode(serde, raw.value());
-    String runId = runIdOf.apply(record);
+    String runId = runId(record);
     UnusableRecordException.throwIf(Fault.ofName("Run id", runId));
     int due = LogKeys.runPartition(runId, setup.sizing().runPartitions());
     if (due != partition) {
@@ -265,17 +225,23 @@ public final class RoundCoordinator extends TaskProcessor {
           due,
           partition);
     }
-    String key = keyOf.apply(record);
+    // The key matters, because readers of one run filter by it.
+    String key =
+        record instanceof AgentJoined joined ? LogKeys.agent(runId, joined.getAgentId()) : runId;
     if (!Arrays.equals(key.getBytes(UTF_8), raw.key()) || key.length() > MAX_KEY_BYTES) {
       throw unusable(RejectReason.MALFORMED, "The key of this record must be %s.", key);
     }
     return record;
   }
 
-  private <T extends SpecificRecord> void route(Input<T> input, RawRecord raw)
-      throws UnusableRecordException {
-    T record = decode(input.serde, input.runId, input.key, raw);
-    String runId = input.runId.apply(record);
+  /** The run that an input belongs to. The schemas of all inputs have this field. */
+  private static String runId(SpecificRecord input) {
+    return input.get(input.getSchema().getField("runId").pos()).toString();
+  }
+
+  private void route(RawRecord raw, Handler handler) throws UnusableRecordException {
+    SpecificRecord record = decode(serdes.of(raw.topic()), raw);
+    String runId = runId(record);
     if (isRebuilding() && isAnswered(runId, record, raw)) {
       return;
     }
@@ -294,7 +260,7 @@ public final class RoundCoordinator extends TaskProcessor {
     try (RunContext _ = RunContext.of(runId)) {
       // Advance the time first: a late record must not count in a round that its deadline closes.
       advance(run, at);
-      input.handler.handle(run, record, raw.timestamp(), at);
+      handler.handle(run, record, at);
       advance(run, at);
     } finally {
       save(run, at);
@@ -358,7 +324,7 @@ public final class RoundCoordinator extends TaskProcessor {
   }
 
   private void define(RawRecord raw) throws UnusableRecordException {
-    TrainingRun run = decode(serdes.runs, TrainingRun::getRunId, TrainingRun::getRunId, raw);
+    TrainingRun run = decode(serdes.runs, raw);
     String runId = run.getRunId();
     if (runStore.progress().containsKey(runId) || runStore.isUnreadable(runId)) {
       if (isRebuilding()) {
@@ -366,10 +332,7 @@ public final class RoundCoordinator extends TaskProcessor {
       }
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
-    Optional<String> fault = DefinitionRules.fault(run);
-    if (fault.isPresent()) {
-      throw unusable(RejectReason.MALFORMED, "%s", fault.get());
-    }
+    UnusableRecordException.throwIf(DefinitionRules.fault(run).map(Fault::malformed));
     runStore.putDefinition(run, raw.timestamp());
     RunCoordinator coordinator = find(runId).orElseThrow();
     try (RunContext _ = RunContext.of(runId)) {
@@ -378,7 +341,7 @@ public final class RoundCoordinator extends TaskProcessor {
     save(coordinator, raw.timestamp());
   }
 
-  private void takeDigests(RunCoordinator run, AggregateDigests digests, long writtenAt, long at)
+  private void takeDigests(RunCoordinator run, AggregateDigests digests, long at)
       throws UnusableRecordException {
     if (run.takeDigests(digests)) {
       meters.aggregated(digests.getRunId(), at);
