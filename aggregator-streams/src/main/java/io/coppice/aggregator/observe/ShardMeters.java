@@ -4,7 +4,6 @@ import io.coppice.service.Meters;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Timer;
 import java.time.Duration;
-import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -27,8 +26,6 @@ public final class ShardMeters implements AutoCloseable {
   private final String partition;
   private final Meters meters;
   private final Map<String, RunBytes> runs = new HashMap<>();
-  private final Map<Cause, Timer> rereads = new EnumMap<>(Cause.class);
-  private final Map<Cause, Counter> rereadRecords = new EnumMap<>(Cause.class);
 
   ShardMeters(Telemetry telemetry, int partition) {
     this.telemetry = telemetry;
@@ -40,18 +37,22 @@ public final class ShardMeters implements AutoCloseable {
 
   private void register() {
     for (Cause cause : Cause.values()) {
-      rereads.put(
-          cause,
-          meters.timer(
-              "coppice.shard.reread", "Time to read records again", "cause", Meters.label(cause)));
-      rereadRecords.put(
-          cause,
-          meters.counter(
-              "coppice.shard.reread.records",
-              "Records that were read again",
-              "cause",
-              Meters.label(cause)));
+      rereads(cause);
+      rereadRecords(cause);
     }
+  }
+
+  private Timer rereads(Cause cause) {
+    return meters.timer(
+        "coppice.shard.reread", "Time to read records again", "cause", Meters.label(cause));
+  }
+
+  private Counter rereadRecords(Cause cause) {
+    return meters.counter(
+        "coppice.shard.reread.records",
+        "Records that were read again",
+        "cause",
+        Meters.label(cause));
   }
 
   /**
@@ -96,8 +97,8 @@ public final class ShardMeters implements AutoCloseable {
   public void reread(Cause cause, long records, long nanos) {
     telemetry.quietly(
         () -> {
-          rereads.get(cause).record(nanos, TimeUnit.NANOSECONDS);
-          rereadRecords.get(cause).increment((double) records);
+          rereads(cause).record(nanos, TimeUnit.NANOSECONDS);
+          rereadRecords(cause).increment((double) records);
         });
   }
 

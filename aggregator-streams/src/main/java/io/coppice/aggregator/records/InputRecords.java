@@ -1,5 +1,7 @@
 package io.coppice.aggregator.records;
 
+import static io.coppice.aggregator.records.UnusableRecordException.unusable;
+
 import io.coppice.protocol.Fault;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RejectReason;
@@ -37,8 +39,6 @@ public final class InputRecords {
   /** Longer than any valid key. */
   public static final int MAX_KEY_BYTES = 256;
 
-  private static final int MAX_DETAIL_CHARS = 500;
-
   private InputRecords() {}
 
   /**
@@ -51,14 +51,12 @@ public final class InputRecords {
   public static <T extends SpecificRecord> T decode(RecordSerde<T> serde, byte[] value)
       throws UnusableRecordException {
     if (value == null) {
-      throw new UnusableRecordException(
-          new Fault(RejectReason.UNDECODABLE, "The record has no value."));
+      throw unusable(RejectReason.UNDECODABLE, "The record has no value.");
     }
     try {
       return serde.deserialize("", value);
     } catch (SerializationException e) {
-      throw new UnusableRecordException(
-          Fault.of(RejectReason.UNDECODABLE, "The record is %s.", e.getMessage()));
+      throw unusable(RejectReason.UNDECODABLE, "The record is %s.", e.getMessage());
     }
   }
 
@@ -77,12 +75,7 @@ public final class InputRecords {
         partition,
         offset,
         fault.reason(),
-        shortened(fault.detail()),
+        Fault.shortened(fault.detail()),
         fits ? ByteBuffer.wrap(value) : ByteBuffer.allocate(0));
-  }
-
-  /** Cuts the text of a fault to 500 characters, because it may quote megabytes of the record. */
-  public static String shortened(String detail) {
-    return detail.length() <= MAX_DETAIL_CHARS ? detail : detail.substring(0, MAX_DETAIL_CHARS);
   }
 }

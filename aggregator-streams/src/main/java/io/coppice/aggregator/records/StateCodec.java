@@ -48,6 +48,12 @@ public final class StateCodec {
 
   private StateCodec() {}
 
+  /** Creates an encoder for entries of a class that Avro has generated. */
+  public static <T> BinaryMessageEncoder<T> encoder(Class<T> type) {
+    SpecificData model = SpecificData.getForClass(type);
+    return new BinaryMessageEncoder<>(model, model.getSchema(type));
+  }
+
   /**
    * Creates a decoder for entries of a class that Avro has generated. It reads only the current
    * schema, see {@link #FORMAT}.

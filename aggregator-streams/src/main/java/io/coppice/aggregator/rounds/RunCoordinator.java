@@ -6,10 +6,8 @@ import static io.coppice.protocol.Fault.fault;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
-import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
-import io.coppice.common.Buffers;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Admission;
@@ -37,6 +35,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.CostProfile;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
@@ -56,10 +55,8 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -306,16 +303,12 @@ final class RunCoordinator {
 
   /** Admitted updates, in the order of their agents. */
   private List<Contributor> contributors() {
-    List<Contributor> contributors = new ArrayList<>();
-    state
-        .participants()
-        .forEach(
-            (agentId, p) -> {
-              if (p.getStatus() == Status.ADMITTED) {
-                contributors.add(new Contributor(agentId, p.getWeight(), p.getSubmission()));
-              }
-            });
-    return contributors;
+    return state.participants().entrySet().stream()
+        .filter(p -> p.getValue().getStatus() == Status.ADMITTED)
+        .map(
+            p ->
+                new Contributor(p.getKey(), p.getValue().getWeight(), p.getValue().getSubmission()))
+        .toList();
   }
 
   /**
@@ -524,7 +517,7 @@ final class RunCoordinator {
   }
 
   void command(RunCommand command, long at) throws UnusableRecordException {
-    throwIf(RunCommands.fault(command).map(fault -> new Fault(RejectReason.MALFORMED, fault)));
+    throwIf(RunCommands.fault(command).map(Fault::malformed));
     String agentId = command.getAgentId();
     throwIf(state.refusal(command.getAction(), agentId));
     int round = state.round();
@@ -718,7 +711,7 @@ final class RunCoordinator {
   }
 
   private static String attempt(String agentId, ByteBuffer submission) {
-    return agentId + "/" + HexFormat.of().formatHex(Buffers.toArray(submission)) + "/";
+    return agentId + "/" + Digests.hex(submission) + "/";
   }
 
   /**
@@ -736,10 +729,7 @@ final class RunCoordinator {
         forgetAttempt(agentId, participant.getSubmission());
         // The ledger allows no late update in an open round, whatever a partition believes.
         boolean isLate = fault.get().reason() == RejectReason.LATE;
-        reject(
-            submission,
-            isLate ? new Fault(RejectReason.MALFORMED, fault.get().detail()) : fault.get(),
-            at);
+        reject(submission, isLate ? Fault.malformed(fault.get().detail()) : fault.get(), at);
         return;
       }
     }
@@ -768,7 +758,7 @@ final class RunCoordinator {
             submission.getAgentId(),
             ContentDigest.of(submission),
             fault.reason(),
-            InputRecords.shortened(fault.detail())),
+            Fault.shortened(fault.detail())),
         at);
   }
 

@@ -9,14 +9,12 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.ledger.Status;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.TrustedRecords;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
-import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
@@ -27,10 +25,6 @@ import org.apache.avro.specific.SpecificRecord;
 final class RunStore {
 
   static final String NAME = "coordinator";
-
-  static {
-    TrustedRecords.register();
-  }
 
   /**
    * All entries with a key prefix, by the rest of the key. Kept in memory; changes are also written
@@ -43,7 +37,7 @@ final class RunStore {
 
     private Table(String prefix, Class<V> type) {
       this.prefix = prefix;
-      this.encoder = encoder(type);
+      this.encoder = StateCodec.encoder(type);
       BinaryMessageDecoder<V> decoder = StateCodec.decoder(type);
       store
           .scan(prefix)
@@ -87,18 +81,13 @@ final class RunStore {
     this.progress = table("progress/", RunProgress.class);
   }
 
-  private static <V> BinaryMessageEncoder<V> encoder(Class<V> type) {
-    SpecificData model = SpecificData.getForClass(type);
-    return new BinaryMessageEncoder<>(model, model.getSchema(type));
-  }
-
   /** A single value; empty if there is none under this key. */
   <V extends SpecificRecord> Optional<V> get(String key, Class<V> type) {
     return Optional.ofNullable(StateCodec.decode(StateCodec.decoder(type), store.get(key)));
   }
 
   <V extends SpecificRecord> void put(String key, Class<V> type, V value) {
-    store.put(key, StateCodec.encode(encoder(type), value));
+    store.put(key, StateCodec.encode(StateCodec.encoder(type), value));
   }
 
   <V extends SpecificRecord> Table<V> table(String prefix, Class<V> type) {

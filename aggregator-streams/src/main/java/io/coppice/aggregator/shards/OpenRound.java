@@ -38,6 +38,11 @@ final class OpenRound {
     return Optional.ofNullable(attempts.get(id));
   }
 
+  /** Whether an earlier shard of the same update makes other claims about it. */
+  boolean contradicts(Summand summand) {
+    return attempt(summand.attempt()).filter(a -> !a.agreesWith(summand.reference())).isPresent();
+  }
+
   Stream<Attempt> completeAttempts() {
     return attempts.values().stream().filter(Attempt::isComplete);
   }

@@ -114,13 +114,17 @@ public final class ShardAggregator extends TaskProcessor {
   private final Map<String, RoundClosed> lastRounds = new HashMap<>();
 
   /** The aggregates that a rebuild has found in the log, so that it does not write them again. */
-  private final List<WrittenAggregate> written = new ArrayList<>();
+  private final Map<AggregateId, ByteBuffer> written = new HashMap<>();
 
   private ReferenceStore references;
   private ShardMeters meters;
   private final ShardValues values = new ShardValues();
 
-  private record WrittenAggregate(RoundId round, ShardId shard, ByteBuffer digest) {}
+  private record AggregateId(String runId, int round, ShardKind kind, int shard) {
+    AggregateId(AggregateShard of) {
+      this(of.getRunId(), of.getRound(), of.getKind(), of.getShard());
+    }
+  }
 
   /**
    * Creates the processor for one partition of the topics by shard. The topology must give it the
@@ -189,13 +193,13 @@ public final class ShardAggregator extends TaskProcessor {
       throw e;
     }
 
-    OpenRound round = openRounds.computeIfAbsent(summand.round(), id -> new OpenRound(partitions));
+    OpenRound round = roundOf(summand);
     Attempt attempt = round.attempt(summand);
     boolean repeated = attempt.has(summand.shard());
     if (!repeated) {
       references.put(summand);
       Optional.ofNullable(shard.getSigned()).ifPresent(attempt::addValid);
-      round.accumulate(summand, values, room - valuesOnHeap());
+      accumulate(summand);
       meters.taken(shard.getRunId(), message.value().length);
       meters.onHeap(openRounds.size(), valuesOnHeap());
     }
@@ -258,11 +262,7 @@ public final class ShardAggregator extends TaskProcessor {
                 values.squares(),
                 ShardValues.isExact(shard)));
     OpenRound round = openRounds.get(summand.round());
-    if (round != null
-        && round
-            .attempt(summand.attempt())
-            .filter(a -> !a.agreesWith(summand.reference()))
-            .isPresent()) {
+    if (round != null && round.contradicts(summand)) {
       throw unusable(
           RejectReason.MALFORMED,
           "All shards of an update must have the same mask version, weight and numbers of"
@@ -288,7 +288,7 @@ public final class ShardAggregator extends TaskProcessor {
             shard.getImportanceShards(),
             List.of(),
             fault.reason(),
-            InputRecords.shortened(fault.detail()),
+            Fault.shortened(fault.detail()),
             ShardValues.isBlinded(shard.getEncoding()),
             0.0,
             ShardValues.isExact(shard),
@@ -383,14 +383,12 @@ public final class ShardAggregator extends TaskProcessor {
       }
     }
     Map<ShardId, Accumulator> sums = sums(id, closed, summands);
-    long totalWeight = closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
     List<AggregateDigest> digests = new ArrayList<>();
     summands.forEach(
         (shard, parts) -> {
           Summands list = list(id, shard, parts);
-          AggregateShard aggregate =
-              aggregate(id, closed, shard, list, sums.get(shard), totalWeight);
-          ByteBuffer digest = write(id, shard, aggregate, list, at);
+          AggregateShard aggregate = aggregate(closed, list, sums.get(shard));
+          ByteBuffer digest = write(aggregate, list, at);
           digests.add(new AggregateDigest(shard.kind(), shard.shard(), digest));
         });
     if (!digests.isEmpty()) {
@@ -413,18 +411,15 @@ public final class ShardAggregator extends TaskProcessor {
    * Writes an aggregate, unless the log already has it. Returns the digest of the aggregate in the
    * log.
    */
-  private ByteBuffer write(
-      RoundId id, ShardId shard, AggregateShard aggregate, Summands list, long at) {
-    for (WrittenAggregate old : written) {
-      if (old.round.equals(id) && old.shard.equals(shard)) {
-        return old.digest;
-      }
+  private ByteBuffer write(AggregateShard aggregate, Summands list, long at) {
+    AggregateId id = new AggregateId(aggregate);
+    if (written.containsKey(id)) {
+      return written.get(id);
     }
-    byte[] key = LogKeys.shard(id.runId(), shard.kind(), shard.shard()).getBytes(UTF_8);
+    byte[] key = LogKeys.shard(id.runId(), id.kind(), id.shard()).getBytes(UTF_8);
     meters.written(id.runId(), aggregate.getValues().remaining());
     sendEvidence(
-        shard.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE,
-        new Record<>(key, aggregate, at));
+        id.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE, new Record<>(key, aggregate, at));
     if (aggregate.getSummandsDigest().hasRemaining()) {
       send(SUMMANDS, new Record<>(key, list, at));
     }
@@ -452,13 +447,8 @@ public final class ShardAggregator extends TaskProcessor {
     for (var block : summands.entrySet()) {
       for (Contributor sender : ModelRules.summands(closed)) {
         AttemptId attempt = new AttemptId(sender.getAgentId(), sender.getSubmissionDigest());
-        block
-            .getValue()
-            .add(
-                round
-                    .attempt(attempt)
-                    .flatMap(a -> a.summand(block.getKey()))
-                    .orElseThrow(() -> missing(id, block.getKey(), attempt)));
+        Optional<Summand> summand = round.attempt(attempt).flatMap(a -> a.summand(block.getKey()));
+        block.getValue().add(summand.orElseThrow(() -> missing(id, block.getKey(), attempt)));
       }
       block.getValue().sort(Comparator.comparingLong(Summand::offset));
       sameLength(block.getKey(), block.getValue());
@@ -534,28 +524,22 @@ public final class ShardAggregator extends TaskProcessor {
     return sums;
   }
 
-  private AggregateShard aggregate(
-      RoundId id,
-      RoundClosed closed,
-      ShardId shard,
-      Summands list,
-      Accumulator sum,
-      long totalWeight) {
+  private static AggregateShard aggregate(RoundClosed closed, Summands list, Accumulator sum) {
     boolean isListApart = closed.getSummary() != null;
     AggregateShard aggregate =
         new AggregateShard(
-            id.runId(),
-            id.round(),
+            list.getRunId(),
+            list.getRound(),
             closed.getMaskVersion(),
-            shard.kind(),
-            shard.shard(),
-            shard.kind() == ShardKind.DELTA
+            list.getKind(),
+            list.getShard(),
+            list.getKind() == ShardKind.DELTA
                 ? closed.getDeltaShards()
                 : closed.getImportanceShards(),
-            LogTensors.aggregateEncoding(closed.getEncoding(), shard.kind()),
+            LogTensors.aggregateEncoding(closed.getEncoding(), list.getKind()),
             sum.size(),
             sum.result(closed),
-            totalWeight,
+            ModelRules.totalWeight(closed),
             isListApart ? List.of() : list.getContributions(),
             ByteBuffer.allocate(0),
             isListApart ? ContentDigest.of(list) : ByteBuffer.allocate(0));
@@ -614,7 +598,7 @@ public final class ShardAggregator extends TaskProcessor {
     List<RawRecord> newer = replay(Topic.CLOSES, ledgers.latest()).toList();
     replay(Topic.UPDATES, since).forEach(this::handle);
     closes.keySet().retainAll(ledgers.runs().keySet());
-    closes.forEach((runId, last) -> closeAgain(ledgers.runs().get(runId).run(), last));
+    closes.forEach(this::closeAgain);
     newer.forEach(this::handle);
     written.clear();
     return ledgers.runs().size();
@@ -648,19 +632,15 @@ public final class ShardAggregator extends TaskProcessor {
             record -> {
               try {
                 AggregateShard found = InputRecords.decode(serdes.aggregates, record.value());
-                written.add(
-                    new WrittenAggregate(
-                        new RoundId(found.getRunId(), found.getRound()),
-                        new ShardId(found.getKind(), found.getShard()),
-                        found.getDigest()));
+                written.putIfAbsent(new AggregateId(found), found.getDigest());
               } catch (UnusableRecordException _) {
                 // Skip the unreadable record, which no aggregator has written.
               }
             });
   }
 
-  private void closeAgain(RunDefinition run, LastClose last) {
-    RoundId id = new RoundId(run.id(), last.closed.getRound());
+  private void closeAgain(String runId, LastClose last) {
+    RoundId id = new RoundId(runId, last.closed.getRound());
     try {
       close(id, last.closed, last.at);
     } catch (UnusableRecordException _) {
@@ -676,14 +656,7 @@ public final class ShardAggregator extends TaskProcessor {
     if (known.isEmpty()) {
       return;
     }
-    reread(
-        Cause.REBUILD,
-        known,
-        summand -> {
-          OpenRound round =
-              openRounds.computeIfAbsent(summand.round(), id -> new OpenRound(partitions));
-          round.accumulate(summand, values, room - valuesOnHeap());
-        });
+    reread(Cause.REBUILD, known, this::accumulate);
     meters.onHeap(openRounds.size(), valuesOnHeap());
     log.info(
         "{}: rebuilt the sums of {} open rounds from {} records",
@@ -731,5 +704,14 @@ public final class ShardAggregator extends TaskProcessor {
 
   private long valuesOnHeap() {
     return openRounds.values().stream().mapToLong(OpenRound::values).sum();
+  }
+
+  private OpenRound roundOf(Summand summand) {
+    return openRounds.computeIfAbsent(summand.round(), _ -> new OpenRound(partitions));
+  }
+
+  /** Adds the shard that was last read into {@link #values} to the sum of its round. */
+  private void accumulate(Summand summand) {
+    roundOf(summand).accumulate(summand, values, room - valuesOnHeap());
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.aggregator.shards;
 
+import static io.coppice.common.Preconditions.unless;
 import static io.coppice.protocol.Fault.fault;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -10,7 +11,6 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.protocol.ledger.ShortLedger;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;
@@ -108,16 +108,10 @@ public final class ShardChecks {
    * here, so the coordinator compares the update with it.
    */
   public static Optional<Fault> fields(UpdateShard shard, int partition, int partitions) {
-    if (shard.getDeltaShards() < 1
-        || shard.getDeltaShards() > MAX_SHARDS
-        || shard.getImportanceShards() < 0
-        || shard.getImportanceShards() > MAX_SHARDS) {
-      return fault(
-          RejectReason.MALFORMED,
-          "An update may have 1 to %d delta shards and at most as many of importance, not %d and %d.",
-          MAX_SHARDS,
-          shard.getDeltaShards(),
-          shard.getImportanceShards());
+    Optional<Fault> counts =
+        counts("An update", shard.getDeltaShards(), shard.getImportanceShards());
+    if (counts.isPresent()) {
+      return counts;
     }
     int count =
         shard.getKind() == ShardKind.DELTA ? shard.getDeltaShards() : shard.getImportanceShards();
@@ -163,9 +157,7 @@ public final class ShardChecks {
           count,
           encoding);
     }
-    return encoding
-        .fault(shard.getValues(), count)
-        .map(detail -> new Fault(RejectReason.MALFORMED, detail));
+    return encoding.fault(shard.getValues(), count).map(Fault::malformed);
   }
 
   /**
@@ -193,17 +185,11 @@ public final class ShardChecks {
             && !closed.getSummary().equals(ShortLedger.summary(closed)))) {
       return fault(RejectReason.DIGEST_MISMATCH, "The digest does not match the content.");
     }
-    if (closed.getDeltaShards() < 1
-        || closed.getDeltaShards() > MAX_SHARDS
-        || closed.getImportanceShards() < 0
-        || closed.getImportanceShards() > MAX_SHARDS) {
-      return fault(
-          RejectReason.MALFORMED,
-          "A round may have 1 to %d delta shards and at most as many of importance, not %d and %d.",
-          MAX_SHARDS,
-          closed.getDeltaShards(),
-          closed.getImportanceShards());
-    }
+    return counts("A round", closed.getDeltaShards(), closed.getImportanceShards())
+        .or(() -> contributors(closed));
+  }
+
+  private static Optional<Fault> contributors(RoundClosed closed) {
     if (closed.getFactors().size() > closed.getContributors().size()) {
       return fault(RejectReason.MALFORMED, "A closed round has more factors than contributors.");
     }
@@ -211,9 +197,7 @@ public final class ShardChecks {
       return dropped(closed);
     }
     if (closed.getContributors().isEmpty()
-        || closed.getContributors().stream()
-            .mapToLong(Contributor::getWeight)
-            .anyMatch(w -> w < 1)) {
+        || closed.getContributors().stream().anyMatch(agent -> agent.getWeight() < 1)) {
       return fault(
           RejectReason.MALFORMED,
           "A closed round needs contributors, each with a weight of at least 1.");
@@ -233,5 +217,16 @@ public final class ShardChecks {
     return fits
         ? Optional.empty()
         : fault(RejectReason.MALFORMED, "A dropped round has only shards of zeros for its values.");
+  }
+
+  private static Optional<Fault> counts(String subject, int delta, int importance) {
+    return unless(
+            delta >= 1 && delta <= MAX_SHARDS && importance >= 0 && importance <= MAX_SHARDS,
+            "%s may have 1 to %d delta shards and at most as many of importance, not %d and %d.",
+            subject,
+            MAX_SHARDS,
+            delta,
+            importance)
+        .map(Fault::malformed);
   }
 }
