@@ -112,13 +112,8 @@ final class AggregateVerifier implements AutoCloseable {
     for (int i = 0; i < claimed.size(); i++) {
       // Allow for rounding: the coordinator adds the squares in the order of the reports.
       if (!(Math.abs(claimed.get(i) - due.get(i)) <= 1e-9 * due.get(i))) {
-        throw Violation.at(
-            round.record(),
-            "factors",
-            "Factor %d is %s, but must be %s.",
-            i,
-            claimed.get(i),
-            due.get(i));
+        throw round.violation(
+            "factors", "Factor %d is %s, but must be %s.", i, claimed.get(i), due.get(i));
       }
     }
   }

@@ -33,4 +33,9 @@ record ClosedRound(
   int round() {
     return closed.getRound();
   }
+
+  /** Blames a field of the entry that closes the round; see {@link Violation#at}. */
+  Violation violation(String field, String what, Object... arguments) {
+    return Violation.at(record, field, what, arguments);
+  }
 }

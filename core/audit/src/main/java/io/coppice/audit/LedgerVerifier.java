@@ -115,11 +115,6 @@ final class LedgerVerifier implements AutoCloseable {
     }
   }
 
-  /** Partition of the ledger. */
-  int partition() {
-    return partition;
-  }
-
   /** The entry that finishes the run; null until it is read. */
   LogRecord finishedRecord() {
     return finishedRecord;

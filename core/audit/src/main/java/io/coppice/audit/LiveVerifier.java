@@ -31,12 +31,8 @@ public final class LiveVerifier implements AutoCloseable {
       evidence.refresh();
       pass.verifyBefore(round);
       return Optional.empty();
-    } catch (Violation found) {
+    } catch (Violation | Pending | UnreadableLogException found) {
       return Optional.of(found.getMessage());
-    } catch (Pending missing) {
-      return Optional.of(missing.otherwise().getMessage());
-    } catch (UnreadableLogException damage) {
-      return Optional.of(damage.getMessage());
     }
   }
 

@@ -73,18 +73,14 @@ final class MaskVerifier implements AutoCloseable {
   void read(int effectiveRound, MaskOrigin origin) {
     Optional<LogRecord> next = masks.next();
     if (next.isEmpty()) {
-      throw new Pending(
-          Violation.missing(
-              Topic.MASKS, partition, "There is no mask for round " + effectiveRound + "."));
+      throw new Pending(Topic.MASKS, partition, "There is no mask for round %d.", effectiveRound);
     }
     MaskPublished found = PeekingCursor.value(next.get(), MaskPublished.class);
     Violation.throwIf(next.get(), ModelRules.mask(run, found));
     int version = run.maskVersionIn(effectiveRound);
     if (found.getVersion() != version || !found.getRunId().equals(run.id())) {
       throw Violation.at(
-          next.get(),
-          "version",
-          "The next mask is " + version + ", not " + found.getVersion() + ".");
+          next.get(), "version", "The next mask is %d, not %d.", version, found.getVersion());
     }
     boolean isDecided = found.getDecision() != null;
     if (found.getOrigin() != origin || isDecided != (origin == MaskOrigin.RECONFIGURATION)) {

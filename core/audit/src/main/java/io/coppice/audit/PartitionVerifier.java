@@ -21,15 +21,14 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
  * Recomputes the aggregates of one partition, round by round. Each aggregate names the updates in
@@ -58,34 +57,14 @@ final class PartitionVerifier implements AutoCloseable {
   /** False once the updates of a round were skipped. */
   private boolean fromStart = true;
 
-  private PeekingCursor aggregates;
-  private PeekingCursor importance;
-  private PeekingCursor summands;
-  private PeekingCursor updates;
+  private final Map<Topic, PeekingCursor> cursors = new EnumMap<>(Topic.class);
   private final ShardValues values = new ShardValues();
 
   private final Map<String, Double> squares = new HashMap<>();
 
   /** An aggregate that is being recomputed. */
-  private static final class Recomputed {
-    private final LogRecord record;
-    private final AggregateShard aggregate;
-    private final List<Contribution> contributions;
-    private final ShardSum sum;
-
-    Recomputed(
-        LogRecord record,
-        AggregateShard aggregate,
-        List<Contribution> contributions,
-        TrainingPlan run) {
-      this.record = record;
-      this.aggregate = aggregate;
-      this.contributions = contributions;
-      this.sum =
-          ShardSum.of(
-              aggregate.getKind(), aggregate.getValueCount(), run.encoding(aggregate.getKind()));
-    }
-  }
+  private record Recomputed(
+      LogRecord record, AggregateShard aggregate, List<Contribution> contributions, ShardSum sum) {}
 
   /** An update and the aggregate that contains it. */
   private record Summand(Recomputed into, Contribution contribution) {}
@@ -106,19 +85,9 @@ final class PartitionVerifier implements AutoCloseable {
    */
   Part verify(RoundEvidence round, boolean sumsAgain) {
     squares.clear();
-    List<Recomputed> found = new ArrayList<>();
-    OptionalLong firstOffset = OptionalLong.empty();
-    int deltas = own.count(round.count(ShardKind.DELTA));
-    if (deltas > 0) {
-      openAggregates();
-      read(aggregates, Topic.AGGREGATES, ShardKind.DELTA, round, deltas, found);
-      firstOffset = OptionalLong.of(found.getFirst().record.offset());
-    }
-    int uploads = own.count(round.count(ShardKind.IMPORTANCE));
-    if (uploads > 0) {
-      openImportance();
-      read(importance, Topic.IMPORTANCE, ShardKind.IMPORTANCE, round, uploads, found);
-    }
+    List<Recomputed> found = read(Topic.AGGREGATES, ShardKind.DELTA, round);
+    OptionalLong firstOffset = found.stream().mapToLong(f -> f.record.offset()).findFirst();
+    found.addAll(read(Topic.IMPORTANCE, ShardKind.IMPORTANCE, round));
     List<AggregateShard> shards = found.stream().map(f -> f.aggregate).toList();
     if (!sumsAgain) {
       fromStart = false;
@@ -142,8 +111,7 @@ final class PartitionVerifier implements AutoCloseable {
 
   /** The next unverified aggregate; empty if there is none. */
   Optional<LogRecord> more() {
-    openAggregates();
-    return aggregates.peek();
+    return cursor(Topic.AGGREGATES).peek();
   }
 
   /**
@@ -152,61 +120,43 @@ final class PartitionVerifier implements AutoCloseable {
    * @throws Violation if there is one
    */
   void checkEnd() {
-    openAggregates();
-    openImportance();
-    aggregates.expectEnd("The run has no further aggregate.");
-    importance.expectEnd("The run has no further aggregate.");
+    cursor(Topic.AGGREGATES).expectEnd("The run has no further aggregate.");
+    cursor(Topic.IMPORTANCE).expectEnd("The run has no further aggregate.");
     if (run.hasShortLedger()) {
-      openSummands();
-      summands.expectEnd("The run has no further aggregate.");
+      cursor(Topic.SUMMANDS).expectEnd("The run has no further aggregate.");
     }
   }
 
-  private void openAggregates() {
-    if (aggregates == null) {
-      aggregates = new PeekingCursor(source.read(run, Topic.AGGREGATES, partition));
-    }
-  }
-
-  private void openImportance() {
-    if (importance == null) {
-      importance = new PeekingCursor(source.read(run, Topic.IMPORTANCE, partition));
-    }
-  }
-
-  private void openSummands() {
-    if (summands == null) {
-      summands = new PeekingCursor(source.read(run, Topic.SUMMANDS, partition));
-    }
+  /** The cursor of a topic, which is opened at its first use. */
+  private PeekingCursor cursor(Topic topic) {
+    return cursors.computeIfAbsent(
+        topic, _ -> new PeekingCursor(source.read(run, topic, partition)));
   }
 
   // Aggregates
 
-  private void read(
-      PeekingCursor cursor,
-      Topic topic,
-      ShardKind kind,
-      RoundEvidence round,
-      int count,
-      List<Recomputed> found) {
+  private List<Recomputed> read(Topic topic, ShardKind kind, RoundEvidence round) {
+    List<Recomputed> found = new ArrayList<>();
+    int count = own.count(run.shards().count(round.shape().values(kind)));
     for (int i = 0; i < count; i++) {
-      Optional<LogRecord> next = cursor.peek();
+      Optional<LogRecord> next = cursor(topic).peek();
       if (next.isEmpty()) {
         throw new Pending(
-            Violation.missing(
-                topic,
-                partition,
-                "Round %d is closed, but %d of its %d shards are missing in this partition.",
-                round.round(),
-                count - i,
-                count));
+            topic,
+            partition,
+            "Round %d is closed, but %d of its %d shards are missing in this partition.",
+            round.round(),
+            count - i,
+            count);
       }
       AggregateShard aggregate = PeekingCursor.value(next.get(), AggregateShard.class);
       check(next.get(), aggregate, kind, own.get(i), round);
-      found.add(
-          new Recomputed(next.get(), aggregate, contributions(next.get(), aggregate, round), run));
-      cursor.next();
+      List<Contribution> contributions = contributions(next.get(), aggregate, round);
+      ShardSum sum = ShardSum.of(kind, aggregate.getValueCount(), run.encoding(kind));
+      found.add(new Recomputed(next.get(), aggregate, contributions, sum));
+      cursor(topic).next();
     }
+    return found;
   }
 
   private void check(
@@ -235,7 +185,7 @@ final class PartitionVerifier implements AutoCloseable {
           aggregate.getShard());
     }
     Violation.throwIf(
-        record, ModelRules.aggregate(run, round.closed(), round.values(kind), aggregate));
+        record, ModelRules.aggregate(run, round.closed(), round.shape().values(kind), aggregate));
     if (aggregate.getEncoding() != run.aggregateEncoding(kind)) {
       throw Violation.at(record, "encoding", "The round has another encoding.");
     }
@@ -247,18 +197,11 @@ final class PartitionVerifier implements AutoCloseable {
     if (!run.hasShortLedger()) {
       return inOrder(record, aggregate.getContributions());
     }
-    openSummands();
-    LogRecord listed =
-        summands
-            .next()
-            .orElseThrow(
-                () ->
-                    new Pending(
-                        Violation.missing(
-                            Topic.SUMMANDS,
-                            partition,
-                            "The summands of %s are missing.",
-                            record.position())));
+    if (cursor(Topic.SUMMANDS).peek().isEmpty()) {
+      throw new Pending(
+          Topic.SUMMANDS, partition, "The summands of %s are missing.", record.position());
+    }
+    LogRecord listed = cursor(Topic.SUMMANDS).next().orElseThrow();
     Summands list = PeekingCursor.value(listed, Summands.class);
     if (!ContentDigest.of(list).equals(aggregate.getSummandsDigest())
         || !list.getRunId().equals(run.id())
@@ -297,16 +240,7 @@ final class PartitionVerifier implements AutoCloseable {
         }
       }
     }
-    if (wanted.isEmpty()) {
-      return 0;
-    }
-    if (updates == null) {
-      updates =
-          new PeekingCursor(
-              fromStart
-                  ? source.read(run, Topic.UPDATES, partition)
-                  : source.readFrom(run, Topic.UPDATES, partition, wanted.firstKey()));
-    }
+
     long bytes = 0;
     for (Summand summand : wanted.values()) {
       bytes += add(update(summand), summand, round);
@@ -316,7 +250,12 @@ final class PartitionVerifier implements AutoCloseable {
 
   private LogRecord update(Summand summand) {
     long offset = summand.contribution().getOffset();
-    Optional<LogRecord> update = updates.nextAt(offset);
+    if (!fromStart) {
+      cursors.computeIfAbsent(
+          Topic.UPDATES,
+          topic -> new PeekingCursor(source.readFrom(run, topic, partition, offset)));
+    }
+    Optional<LogRecord> update = cursor(Topic.UPDATES).nextAt(offset);
     if (update.isEmpty()) {
       String what =
           "The record is missing, but " + summand.into().record.position() + " contains it.";
@@ -390,8 +329,8 @@ final class PartitionVerifier implements AutoCloseable {
       {"submission", update.getSubmission(), round.digests().get(submission.getAgentId())},
       {"maskVersion", update.getMaskVersion(), aggregate.getMaskVersion()},
       {"weight", update.getWeight(), submission.getWeight()},
-      {"deltaShards", update.getDeltaShards(), round.count(ShardKind.DELTA)},
-      {"importanceShards", update.getImportanceShards(), round.count(ShardKind.IMPORTANCE)},
+      {"deltaShards", update.getDeltaShards(), round.shape().deltaShards()},
+      {"importanceShards", update.getImportanceShards(), round.shape().importanceShards()},
       {"valueCount", update.getValueCount(), aggregate.getValueCount()},
     };
     for (Object[] field : fields) {
@@ -416,8 +355,6 @@ final class PartitionVerifier implements AutoCloseable {
 
   @Override
   public void close() {
-    Stream.of(aggregates, importance, summands, updates)
-        .filter(Objects::nonNull)
-        .forEach(PeekingCursor::close);
+    cursors.values().forEach(PeekingCursor::close);
   }
 }

@@ -1,19 +1,20 @@
 package io.coppice.audit;
 
+import io.coppice.schemas.Topic;
+
 /** A record is not in the log yet. The run may still write it. */
 final class Pending extends RuntimeException {
 
-  private final transient Violation otherwise;
+  /** Takes the place and text of the violation if the ledger continues without the record. */
+  Pending(Topic topic, int partition, String what, Object... arguments) {
+    this(Violation.missing(topic, partition, what, arguments));
+  }
 
-  /**
-   * @param otherwise the violation if the ledger continues without the record
-   */
-  Pending(Violation otherwise) {
+  private Pending(Violation otherwise) {
     super(otherwise.getMessage(), otherwise);
-    this.otherwise = otherwise;
   }
 
   Violation otherwise() {
-    return otherwise;
+    return (Violation) getCause();
   }
 }

@@ -38,22 +38,12 @@ record RoundEvidence(
     return closed.getRound();
   }
 
-  /** Number of shards of a kind. */
-  int count(ShardKind kind) {
-    return shape.shards().count(values(kind));
-  }
-
-  /** Length of the whole vector. */
-  int values(ShardKind kind) {
-    return kind == ShardKind.DELTA ? shape.deltaValues() : shape.importanceValues();
-  }
-
   /**
    * SHA-256 of a shard's values, as its sender submitted it. Admission has checked the list's
    * order.
    */
   ByteBuffer sha256(UpdateSubmitted submission, ShardKind kind, int shard) {
-    int index = kind == ShardKind.DELTA ? shard : count(ShardKind.DELTA) + shard;
+    int index = kind == ShardKind.DELTA ? shard : shape.deltaShards() + shard;
     return submission.getShards().get(index).getSha256();
   }
 }

@@ -159,7 +159,7 @@ public final class RunVerifier {
     private final LedgerVerifier ledger = new LedgerVerifier(source, run);
     private final SubmissionVerifier submissions = new SubmissionVerifier(source, run);
     private final MaskVerifier masks = new MaskVerifier(source, run);
-    private final AggregateVerifier sums;
+    private final AggregateVerifier sums = new AggregateVerifier(source, run, options.threads());
     private final CheckpointVerifier checkpoints;
     private final ModelFold fold;
 
@@ -181,7 +181,6 @@ public final class RunVerifier {
      * @param partitions of the checkpoints; empty to verify none
      */
     Pass(List<PeekingCursor> partitions) {
-      this.sums = new AggregateVerifier(source, run, options.threads());
       this.checkpoints = new CheckpointVerifier(run, partitions);
       this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
     }
@@ -259,7 +258,7 @@ public final class RunVerifier {
       if (ledger.next().isPresent() || ledger.finished() != null) {
         throw missing.otherwise();
       }
-      pending = Optional.of(missing.otherwise().getMessage());
+      pending = Optional.of(missing.getMessage());
     }
 
     private void verify(ClosedRound round) throws InterruptedException {
@@ -271,8 +270,7 @@ public final class RunVerifier {
       UpdateShape shape = run.shape(round.round(), masks.published());
       if (closed.getDeltaShards() != shape.deltaShards()
           || closed.getImportanceShards() != shape.importanceShards()) {
-        throw Violation.at(
-            round.record(), "deltaShards", "The numbers of shards do not fit the mask.");
+        throw round.violation("deltaShards", "The numbers of shards do not fit the mask.");
       }
       Map<String, UpdateSubmitted> contributed =
           submissions.verify(round, new Admission(run, masks.published(), round.round()));
@@ -293,13 +291,9 @@ public final class RunVerifier {
       deltasDigest = folded.deltas();
       compareModel(round.round() + 1);
       readMaskAfter(round, contributed);
-      account(
-          round,
-          contributed,
-          summed,
-          density,
-          masksDecided > decidedBefore,
-          checkpointShards - shardsBefore);
+      closed.getContributors().forEach(c -> signedPast.addUpdate(contributed.get(c.getAgentId())));
+      Double newDensity = masksDecided > decidedBefore ? masks.published().getDensity() : null;
+      account(round, summed, density, newDensity, Math.toIntExact(checkpointShards - shardsBefore));
     }
 
     private void begin() {
@@ -313,33 +307,26 @@ public final class RunVerifier {
     private void checkCommitments(ClosedRound round) {
       RoundClosed closed = round.closed();
       if (closed.getMaskVersion() != masks.published().getVersion()) {
-        throw Violation.at(
-            round.record(),
+        throw round.violation(
             "maskVersion",
             "The round names mask %d, but mask %d is in force.",
             closed.getMaskVersion(),
             masks.published().getVersion());
       }
       if (!closed.getMaskDigest().equals(masks.published().getDigest())) {
-        throw Violation.at(
-            round.record(), "maskDigest", "This is not the digest of the mask in force.");
+        throw round.violation("maskDigest", "This is not the digest of the mask in force.");
       }
       if (!closed.getAggregatesDigest().equals(aggregatesDigest)) {
-        throw Violation.at(
-            round.record(),
-            "aggregatesDigest",
-            "The digest does not match the previous round's aggregates.");
+        throw round.violation(
+            "aggregatesDigest", "The digest does not match the previous round's aggregates.");
       }
       if (deltasDigest != null && !closed.getDeltasDigest().equals(deltasDigest)) {
 
-        throw Violation.at(
-            round.record(),
-            "deltasDigest",
-            "The digest does not match the previous round's deltas.");
+        throw round.violation(
+            "deltasDigest", "The digest does not match the previous round's deltas.");
       }
       if (lastRound >= summedFrom && closed.getVoided() != voided) {
-        throw Violation.at(
-            round.record(),
+        throw round.violation(
             "voided",
             "The entry says %d, but in the previous round %d sums were out of range.",
             closed.getVoided(),
@@ -359,10 +346,8 @@ public final class RunVerifier {
       for (Contributor contributor : round.closed().getContributors()) {
         String agentId = contributor.getAgentId();
         if (!contributed.get(agentId).getBlinding().getStart().equals(start)) {
-          throw Violation.at(
-              round.record(),
-              "contributors",
-              "Agent " + agentId + " did not start from the model in the log.");
+          throw round.violation(
+              "contributors", "Agent " + agentId + " did not start from the model in the log.");
         }
       }
     }
@@ -439,18 +424,13 @@ public final class RunVerifier {
 
     private void account(
         ClosedRound round,
-        Map<String, UpdateSubmitted> contributed,
         Aggregates summed,
         double density,
-        boolean decided,
-        long checkpointShardsOfRound) {
+        Double newDensity,
+        int checkpointShardsOfRound) {
       outages.take(round.closed());
       rounds++;
       lastRound = round.round();
-      round
-          .closed()
-          .getContributors()
-          .forEach(c -> signedPast.addUpdate(contributed.get(c.getAgentId())));
       updates += round.closed().getContributors().size();
       rejected += round.rejections().size();
       aggregates += summed.shards().size();
@@ -466,8 +446,8 @@ public final class RunVerifier {
               summed.shards().size(),
               summed.voided(),
               summed.updateBytes(),
-              decided ? masks.published().getDensity() : null,
-              Math.toIntExact(checkpointShardsOfRound),
+              newDensity,
+              checkpointShardsOfRound,
               head));
     }
 
@@ -483,12 +463,7 @@ public final class RunVerifier {
     }
 
     private Violation cutOff(String but) {
-      return Violation.missing(
-          run.ledger(),
-          ledger.partition(),
-          "The ledger ends with round %d, but %s.",
-          lastRound,
-          but);
+      return missingInLedger("The ledger ends with round %d, but %s.", lastRound, but);
     }
 
     @Override
@@ -508,12 +483,14 @@ public final class RunVerifier {
 
   private void checkSeal() {
     if (options.seal().isPresent() && !sealFound) {
-      throw Violation.missing(
-          run.ledger(),
-          LogKeys.runPartition(run.id(), source.partitions(Topic.ROUNDS)),
+      throw missingInLedger(
           "No entry up to round %d has the digest %s; this is another log, or it was cut off.",
-          lastRound,
-          options.seal().get());
+          lastRound, options.seal().get());
     }
+  }
+
+  private Violation missingInLedger(String what, Object... arguments) {
+    int partition = LogKeys.runPartition(run.id(), source.partitions(Topic.ROUNDS));
+    return Violation.missing(run.ledger(), partition, what, arguments);
   }
 }

@@ -77,12 +77,10 @@ final class SubmissionVerifier implements AutoCloseable {
    */
   Map<String, UpdateSubmitted> verify(ClosedRound round, Admission admission) {
     firstOpenedAt = round.firstOpenedAt();
-    claim(round.rejections());
+    claimed.clear();
     List<Contributor> summands = ModelRules.summands(round.closed());
     summands.forEach(summand -> claimed.add(summand.getSubmissionDigest()));
-    for (Rejection rejection : round.rejections()) {
-      verify(rejection, round.agents().get(rejection.rejected().getAgentId()), round);
-    }
+    verify(round.rejections(), round.agents(), limit(round));
     Map<String, UpdateSubmitted> contributed = new HashMap<>();
     long last = -1;
     int contributors = round.closed().getContributors().size();
@@ -103,10 +101,8 @@ final class SubmissionVerifier implements AutoCloseable {
 
   /** Verifies the rejections after the last closed round. */
   void verifyTrailing(List<Rejection> rejections, Map<String, Agent> agents) {
-    claim(rejections);
-    for (Rejection rejection : rejections) {
-      verify(rejection, agents.get(rejection.rejected().getAgentId()), null);
-    }
+    claimed.clear();
+    verify(rejections, agents, Long.MAX_VALUE);
   }
 
   /** Reads to the end and counts the submissions without a verdict in the ledger. */
@@ -130,28 +126,25 @@ final class SubmissionVerifier implements AutoCloseable {
     return dropped.contains(submission.value().getRound());
   }
 
-  private void claim(List<Rejection> rejections) {
-    claimed.clear();
+  private void verify(List<Rejection> rejections, Map<String, Agent> agents, long until) {
     rejections.forEach(rejection -> claimed.add(rejection.rejected().getSubmissionDigest()));
+    for (Rejection rejection : rejections) {
+      verify(rejection, agents.get(rejection.rejected().getAgentId()), until);
+    }
   }
 
-  private void verify(Rejection rejection, Agent agent, ClosedRound round) {
+  private void verify(Rejection rejection, Agent agent, long until) {
     UpdateRejected rejected = rejection.rejected();
-    long until = round == null ? Long.MAX_VALUE : limit(round);
-    Submission submission =
-        taken(rejected, agent, until)
-            .orElseThrow(
-                () ->
-                    blame(
-                        rejected.getAgentId(),
-                        rejected.getRound(),
-                        rejected.getSubmissionDigest(),
-                        agent,
-                        Violation.at(
-                            rejection.record(),
-                            "submissionDigest",
-                            "The log does not have the rejected submission of agent %s.",
-                            rejected.getAgentId())));
+    Submission submission = taken(rejected, agent, until).orElse(null);
+    if (submission == null) {
+      checkNotReplaced(
+          rejected.getAgentId(), rejected.getRound(), rejected.getSubmissionDigest(), agent);
+      throw Violation.at(
+          rejection.record(),
+          "submissionDigest",
+          "The log does not have the rejected submission of agent %s.",
+          rejected.getAgentId());
+    }
     if (isEarly(submission)) {
       rejectedEarly.add(
           new EarlyMatch(
@@ -167,7 +160,7 @@ final class SubmissionVerifier implements AutoCloseable {
     }
     if (rejected.getReason() == RejectReason.BAD_SIGNATURE
         && agent != null
-        && Signatures.isSignedBy(submission.value(), agent.getPublicKey())) {
+        && isSigned(submission.value(), agent)) {
       throw Violation.at(
           rejection.record(),
           "reason",
@@ -177,29 +170,21 @@ final class SubmissionVerifier implements AutoCloseable {
 
   private Submission verify(
       ClosedRound round, Contributor contributor, String field, Admission admission) {
-    Agent agent = round.agents().get(contributor.getAgentId());
-    Optional<Submission> signed =
-        take(contributor.getSubmissionDigest(), limit(round), s -> isSigned(s.value(), agent));
-    Submission submission =
-        signed
-            .or(() -> take(contributor.getSubmissionDigest(), limit(round), any -> true))
-            .orElseThrow(
-                () ->
-                    blame(
-                        contributor.getAgentId(),
-                        round.round(),
-                        contributor.getSubmissionDigest(),
-                        agent,
-                        Violation.at(
-                            round.record(),
-                            field + ".submissionDigest",
-                            "The log does not have this submission of agent "
-                                + contributor.getAgentId()
-                                + ".")));
+    String agentId = contributor.getAgentId();
+    ByteBuffer digest = contributor.getSubmissionDigest();
+    Agent agent = round.agents().get(agentId);
+    Optional<Submission> signed = take(digest, limit(round), s -> isSigned(s.value(), agent));
+    Submission submission = signed.or(() -> take(digest, limit(round), any -> true)).orElse(null);
+    if (submission == null) {
+      checkNotReplaced(agentId, round.round(), digest, agent);
+      throw round.violation(
+          field + ".submissionDigest",
+          "The log does not have this submission of agent %s.",
+          agentId);
+    }
     UpdateSubmitted value = submission.value();
-    if (!value.getAgentId().equals(contributor.getAgentId()) || value.getRound() != round.round()) {
-      throw Violation.at(
-          round.record(),
+    if (!value.getAgentId().equals(agentId) || value.getRound() != round.round()) {
+      throw round.violation(
           field + ".submissionDigest",
           "The submission at %s is of agent %s and round %d.",
           submission.record().position(),
@@ -207,8 +192,7 @@ final class SubmissionVerifier implements AutoCloseable {
           value.getRound());
     }
     if (value.getWeight() != contributor.getWeight()) {
-      throw Violation.at(
-          round.record(),
+      throw round.violation(
           field + ".weight",
           "The weight is %d, but the agent submitted %d (%s).",
           contributor.getWeight(),
@@ -228,13 +212,11 @@ final class SubmissionVerifier implements AutoCloseable {
     }
     Optional<Fault> fault = admission.statement(value, agent.getMaxWeight());
     if (fault.isPresent()) {
-      throw Violation.at(
-          round.record(),
+      throw round.violation(
           field,
-          "The submission at "
-              + submission.record().position()
-              + " should have been rejected: "
-              + fault.get().detail());
+          "The submission at %s should have been rejected: %s",
+          submission.record().position(),
+          fault.get().detail());
     }
     if (!unblinds) {
       checkBasis(round.closed(), submission, admission);
@@ -339,10 +321,9 @@ final class SubmissionVerifier implements AutoCloseable {
   /**
    * Explains why a submission was not found: another one may be in its place.
    *
-   * @param otherwise the explanation if there is none
+   * @throws Violation if there is such a submission
    */
-  private Violation blame(
-      String agentId, int round, ByteBuffer digest, Agent agent, Violation otherwise) {
+  private void checkNotReplaced(String agentId, int round, ByteBuffer digest, Agent agent) {
     List<Submission> candidates =
         waiting.values().stream()
             .filter(s -> s.value().getAgentId().equals(agentId) && !claimed.contains(s.digest()))
@@ -350,7 +331,7 @@ final class SubmissionVerifier implements AutoCloseable {
     for (Submission candidate : candidates) {
       if (candidate.value().getRound() == round) {
         boolean signed = agent != null && isSigned(candidate.value(), agent);
-        return Violation.at(
+        throw Violation.at(
             candidate.record(),
             signed ? "" : "signature",
             "This is not what agent %s submitted for round %d; the ledger has digest %s..., this"
@@ -364,10 +345,9 @@ final class SubmissionVerifier implements AutoCloseable {
     }
     for (Submission candidate : candidates) {
       if (candidate.value().getRound() < round) {
-        return replayed(candidate);
+        throw replayed(candidate);
       }
     }
-    return otherwise;
   }
 
   private void checkNobodyWasPassedOver(ClosedRound round, long last) {
@@ -379,8 +359,7 @@ final class SubmissionVerifier implements AutoCloseable {
       if (submission.value().getRound() != round.round()) {
         throw replayed(submission);
       }
-      throw Violation.at(
-          round.record(),
+      throw round.violation(
           "contributors",
           "Agent %s had submitted (%s), but was neither counted nor rejected.",
           submission.value().getAgentId(),

@@ -31,7 +31,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.DoubleConsumer;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -221,13 +220,12 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
   }
 
   private Set<String> extraFiles() throws IOException {
-    Set<String> known = manifest.files().stream().map(BundleFile::name).collect(Collectors.toSet());
-    known.add(BundleManifest.FILE);
     Set<String> extra = new TreeSet<>();
     try (DirectoryStream<Path> found = Files.newDirectoryStream(directory)) {
       found.forEach(path -> extra.add(path.getFileName().toString()));
     }
-    extra.removeAll(known);
+    extra.remove(BundleManifest.FILE);
+    manifest.files().forEach(file -> extra.remove(file.name()));
     return extra;
   }
 

@@ -14,7 +14,7 @@ import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.common.Failures;
 import io.coppice.common.WholeFile;
-import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
@@ -26,7 +26,6 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.HashSet;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -177,8 +176,7 @@ public record BundleManifest(
   }
 
   private String digestOfContent() {
-    return HexFormat.of()
-        .formatHex(ContentDigest.newSha256().digest(content().getBytes(StandardCharsets.UTF_8)));
+    return Digests.sha256(content().getBytes(StandardCharsets.UTF_8));
   }
 
   /** The text whose SHA-256 is the digest. Every line ends with a line feed. */

@@ -18,7 +18,6 @@ import io.coppice.schemas.MeasuredCost;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 
 /**
  * Folds a run's model up to a round and repeats the mask decision, like the pruning service. A
@@ -45,11 +44,9 @@ final class DecisionReplay {
     ModelFold fold = new ModelFold(run, FoldDetail.DECISIONS, this::folded);
     try (RoundReader rounds = new RoundReader(source, run)) {
       while (rounds.last() < round) {
-        Optional<Round> next = rounds.next();
-        if (next.isEmpty()) {
-          throw new IllegalStateException(rounds.end().orElseThrow());
-        }
-        rounds.fold(next.get(), fold);
+        Round next =
+            rounds.next().orElseThrow(() -> new IllegalStateException(rounds.end().orElseThrow()));
+        rounds.fold(next, fold);
         if (fold.nextRound() <= rounds.last()) {
           throw new IllegalStateException("the log lacks a submission of round " + rounds.last());
         }
