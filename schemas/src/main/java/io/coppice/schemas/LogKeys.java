@@ -1,5 +1,7 @@
 package io.coppice.schemas;
 
+import static io.coppice.common.Preconditions.unless;
+
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import java.nio.charset.StandardCharsets;
@@ -31,9 +33,7 @@ public final class LogKeys {
    * @param what begins the sentence, such as "Run id"
    */
   public static Optional<String> nameFault(String what, String id) {
-    return isName(id)
-        ? Optional.empty()
-        : Optional.of(what + " '" + id + "' is not allowed: use " + NAME_WORDS + ".");
+    return unless(isName(id), "%s '%s' is not allowed: use %s.", what, id, NAME_WORDS);
   }
 
   /**

@@ -144,10 +144,9 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
         throw new SerializationException("bytes are left over after a " + schema.getName());
       }
       return record;
+    } catch (SerializationException e) {
+      throw e;
     } catch (IOException | RuntimeException e) {
-      if (e instanceof SerializationException already) {
-        throw already;
-      }
       throw new SerializationException(
           "not a readable " + schema.getName() + ": " + e.getMessage(), e);
     }

@@ -1,5 +1,7 @@
 package io.coppice.schemas;
 
+import static io.coppice.common.Preconditions.checkArgument;
+
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import java.time.Duration;
@@ -153,12 +155,8 @@ public final class TopicCatalogue {
      * @throws IllegalArgumentException if a number of partitions is below 1
      */
     public Sizing {
-      if (shardPartitions < 1 || runPartitions < 1) {
-        throw new IllegalArgumentException(
-            "Topics need at least 1 partition, not "
-                + Math.min(shardPartitions, runPartitions)
-                + ".");
-      }
+      int fewest = Math.min(shardPartitions, runPartitions);
+      checkArgument(fewest >= 1, "Topics need at least 1 partition, not %d.", fewest);
     }
 
     /** Returns a copy with this replication, unless it has one already. */

@@ -1,5 +1,7 @@
 package io.coppice.embedded;
 
+import static io.coppice.common.Preconditions.unless;
+
 import io.coppice.common.Failures;
 import io.coppice.common.LockFile;
 import io.coppice.common.WholeFile;
@@ -147,13 +149,13 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
   /** Why the disk is too full to write the log, in one sentence; empty if it is not. */
   Optional<String> diskFault() {
     long free = path.toFile().getUsableSpace();
-    return free >= MIN_FREE_BYTES
-        ? Optional.empty()
-        : Optional.of(
-            String.format(
-                "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"
-                    + " space, and give the same command again.",
-                path, free >> 20, MIN_FREE_BYTES >> 20));
+    return unless(
+        free >= MIN_FREE_BYTES,
+        "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"
+            + " space, and give the same command again.",
+        path,
+        free >> 20,
+        MIN_FREE_BYTES >> 20);
   }
 
   /** Releases the lock. */

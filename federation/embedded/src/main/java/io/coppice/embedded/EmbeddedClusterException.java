@@ -1,6 +1,6 @@
 package io.coppice.embedded;
 
-import java.util.Locale;
+import static io.coppice.common.Preconditions.format;
 
 /**
  * The embedded broker or registry cannot be started or has failed. The message is one sentence for
@@ -16,6 +16,6 @@ public final class EmbeddedClusterException extends RuntimeException {
   }
 
   EmbeddedClusterException(Throwable cause, String message, Object... arguments) {
-    super(arguments.length == 0 ? message : String.format(Locale.ROOT, message, arguments), cause);
+    super(format(message, arguments), cause);
   }
 }

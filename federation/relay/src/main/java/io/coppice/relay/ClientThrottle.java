@@ -166,10 +166,7 @@ final class ClientThrottle implements NettyServerCustomizer {
   }
 
   private synchronized Client client(String name, Set<Connection> pool) {
-    if (clients.get(name) == null) {
-      clients.put(name, new Client(pool));
-    }
-    return clients.get(name);
+    return clients.computeIfAbsent(name, _ -> new Client(pool));
   }
 
   /** Carries one request at a time. */

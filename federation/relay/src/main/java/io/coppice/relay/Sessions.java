@@ -3,6 +3,7 @@ package io.coppice.relay;
 import io.coppice.protocol.relay.Membership;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -10,7 +11,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Base64;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -53,8 +53,7 @@ final class Sessions {
   }
 
   private String seal(String content) {
-    return HexFormat.of()
-        .formatHex(ContentDigest.ofValues("RelayChallenge", secret, content).array());
+    return Digests.hex(ContentDigest.ofValues("RelayChallenge", secret, content));
   }
 
   /**

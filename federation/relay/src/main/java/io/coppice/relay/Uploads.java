@@ -32,20 +32,15 @@ final class Uploads implements AutoCloseable {
   /** Whose transaction it is, and the id that the partner has given it. */
   record Id(String partner, String id) {}
 
-  private record Part(Spool spool, long from, long length) {}
+  record Part(Spool spool, long from, long length) {}
 
-  /** All parts of a transaction. */
-  static final class Whole {
-    private final List<Part> parts = new ArrayList<>();
-
-    private boolean isRetried;
-
-    /**
-     * Whether a commit of these parts has failed before. A tiny request has them all read again.
-     */
-    boolean isRetried() {
-      return isRetried;
-    }
+  /**
+   * All parts of a transaction.
+   *
+   * @param isRetried whether a commit of these parts has failed before. A tiny request has them all
+   *     read again.
+   */
+  record Whole(List<Part> parts, boolean isRetried) {
 
     long bytes() {
       return parts.stream().mapToLong(Part::length).sum();
@@ -149,17 +144,17 @@ final class Uploads implements AutoCloseable {
    */
   synchronized Whole whole(Id id, int count, Spool last) throws IOException {
     Map<Integer, Part> parts = uploads.containsKey(id) ? uploads.get(id).parts : Map.of();
-    Whole whole = new Whole();
+    List<Part> all = new ArrayList<>();
     for (int number = 0; number < count - 1; number++) {
       if (!parts.containsKey(number)) {
         forget(id);
         throw Refusal.of(409, "Part %d is missing.", number);
       }
-      whole.parts.add(parts.get(number));
+      all.add(parts.get(number));
     }
-    whole.parts.add(new Part(last, 0, last.size()));
+    all.add(new Part(last, 0, last.size()));
+    Whole whole = new Whole(all, count > 1 && uploads.get(id).wasTried);
     if (count > 1) {
-      whole.isRetried = uploads.get(id).wasTried;
       uploads.get(id).wasTried = true;
     }
     return whole;

@@ -1,6 +1,6 @@
 package io.coppice.schemas.keys;
 
-import java.util.Locale;
+import static io.coppice.common.Preconditions.format;
 
 /** A key file cannot be used. The message is one sentence for the user, and names the file. */
 public final class KeyFileException extends IllegalArgumentException {
@@ -17,6 +17,6 @@ public final class KeyFileException extends IllegalArgumentException {
    * @param message one sentence, a format for {@link String#format} if there are arguments
    */
   public KeyFileException(Throwable cause, String message, Object... arguments) {
-    super(arguments.length == 0 ? message : String.format(Locale.ROOT, message, arguments), cause);
+    super(format(message, arguments), cause);
   }
 }
