@@ -185,7 +185,7 @@ class PageTest {
             run.weigh("agent-1", 1);
             run.close(List.of("agent-0", "agent-1"));
           });
-      assertThat(troubles).containsText("agent-2 was rejected in round 1. NON_FINITE: " + detail);
+      assertThat(troubles).containsText("agent-2 was rejected in round 1. " + detail);
       assertThat(troubles).containsText("agent-3 has been silent since round 1");
       assertThat(troubles)
           .containsText(Pattern.compile("agent-1 .*trained only \\d+ % of the steps of round 1"));
@@ -218,7 +218,7 @@ class PageTest {
       Page page = context.newPage();
       page.navigate(address("run/still"));
       assertThat(page.locator("#first")).hasCount(0);
-      IntStream.range(0, 3).forEach(_ -> run.playRound(0.5));
+      IntStream.range(0, 5).forEach(_ -> run.playRound(0.5));
       run.write(run::open);
       assertThat(page.locator(".lead")).containsText(" left.");
 
@@ -226,7 +226,7 @@ class PageTest {
       assertThat(page.locator(".lead").innerText()).doesNotContain(" left.");
       page.navigate(address(""));
       assertThat(page.locator(".trouble"))
-          .containsText(Pattern.compile("Round 3 has waited \\d:\\d\\d for agent-0"));
+          .containsText(Pattern.compile("Round 5 has waited \\d:\\d\\d for agent-0"));
     }
   }
 

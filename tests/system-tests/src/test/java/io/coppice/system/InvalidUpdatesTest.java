@@ -73,7 +73,7 @@ class InvalidUpdatesTest {
       agent.send(agent.sign(agent.update(open).with(0, Float.NaN)));
       cluster.await(
           "the page names its invalid values",
-          () -> trouble(page, run, "handmade").contains("NON_FINITE"));
+          () -> trouble(page, run, "handmade").contains("is NaN"));
       cluster.await(
           "the page names the silence of the victim",
           () -> trouble(page, run, VICTIM).contains("has been silent"));

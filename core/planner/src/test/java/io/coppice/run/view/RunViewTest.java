@@ -1,5 +1,7 @@
 package io.coppice.run.view;
 
+import java.util.stream.Stream;
+import io.coppice.schemas.TrustedKey;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
@@ -116,6 +118,36 @@ class RunViewTest {
     assertThat(RunStatus.of(view).next()).contains("too old for this run");
     take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new AgentPresent("a", "1.0")));
     assertThat(RunStatus.of(view).next()).isEmpty();
+  }
+
+  @Test
+  void countsAgentsIfItHasSpareKeys() {
+    List<TrustedKey> keys =
+        Stream.of("a", "b", "c").map(id -> Definitions.trusted(id, Definitions.anyKey())).toList();
+    TrainingPlan run = TrainingPlan.of(Definitions.run("run").setTrustedKeys(keys).build(), 42);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, new RunState(run), new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+
+    assertThat(RunStatus.of(view)).hasToString("The run waits for agents: 0 of 2 have joined");
+  }
+
+  @Test
+  void estimatesNoTimeFromTheFirstRounds() {
+    TrainingPlan run = TrainingPlan.of(Definitions.run("run").setRounds(10).build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    for (String agent : List.of("a", "b")) {
+      ledger(view, state, new AgentAccepted(agent, Definitions.anyKey(), 100, 100L, Instant.EPOCH));
+    }
+    MaskPublished mask = publish(view, 0, Mask.full(run.layout()));
+    for (int round = 0; round < 5; round++) {
+      assertThat(TimeLeft.seconds(view, Instant.EPOCH.plusSeconds(round))).isEmpty();
+      ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
+      close(view, run, state, mask, round);
+    }
+
+    assertThat(TimeLeft.seconds(view, Instant.EPOCH.plusSeconds(5))).hasValue(5);
   }
 
   private RunView waitingSince(Instant defined) {

@@ -115,7 +115,7 @@ public record RunStatus(
     SortedMap<String, String> missing = new TreeMap<>();
     if (run.finished().isEmpty()) {
       missing.putAll(run.troubles());
-      List<String> unjoined = hasEnoughAgents(run) ? List.of() : run.missingAgents();
+      List<String> unjoined = neededAgents(run);
       unjoined.forEach(agent -> missing.put(agent, "has not joined"));
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.silentKeepers()
@@ -141,7 +141,18 @@ public record RunStatus(
     return missing;
   }
 
-  /** A definition may have spare keys, whose agents nobody waits for. */
+  /**
+   * The agents that the run waits for by name. A definition with spare keys waits only for a number
+   * of agents, because the owners of some keys may not exist.
+   */
+  private static List<String> neededAgents(RunView run) {
+    List<String> unjoined = run.missingAgents();
+    int lacking =
+        run.run().definition().getParticipation().getExpectedAgents() - run.agents().size();
+    boolean hasSpareKeys = lacking > 0 && unjoined.size() > lacking;
+    return hasEnoughAgents(run) || hasSpareKeys ? List.of() : unjoined;
+  }
+
   private static boolean hasEnoughAgents(RunView run) {
     return run.agents().size() >= run.run().definition().getParticipation().getExpectedAgents()
         && !lacksPartners(run);
@@ -269,7 +280,7 @@ public record RunStatus(
     Participation participation = run.run().definition().getParticipation();
     List<String> away = new ArrayList<>(run.missingKeepers());
     if (lacksPartners(run)) {
-      away.addAll(run.missingAgents());
+      away.addAll(neededAgents(run));
     }
     if (!away.isEmpty()) {
       return wayOn(run, away);

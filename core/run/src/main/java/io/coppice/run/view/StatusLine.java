@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.schemas.RejectReason;
 import static io.coppice.common.Figures.bytes;
 import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
@@ -34,11 +35,9 @@ public record StatusLine(String label, String text) {
       lines.add(new StatusLine("slow", count(slow.size() - MAX_SLOW) + " more"));
     }
     if (!run.rejections().isEmpty()) {
-      String reasons =
-          run.rejections().entrySet().stream()
-              .map(reason -> reason.getValue() + " " + reason.getKey())
-              .collect(Collectors.joining(", "));
-      lines.add(new StatusLine("rejections", reasons));
+      int all = run.rejections().values().stream().mapToInt(Integer::intValue).sum();
+int late = run.rejections().getOrDefault(RejectReason.LATE, 0);
+lines.add(new StatusLine("rejected", count(all, "update") + ", " + late + " of them too late"));
     }
     run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
     if (run.mask().isPresent() && run.run().algorithm().trainsNetwork()) {

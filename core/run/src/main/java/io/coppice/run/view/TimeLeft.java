@@ -18,6 +18,9 @@ public final class TimeLeft {
 
   private static final int GRACE_SECONDS = 10;
 
+  /** The first rounds may take fifty times as long as later ones, because programs are starting. */
+  private static final int MIN_ROUNDS = 5;
+
   private TimeLeft() {}
 
   /** Mean duration of the newest rounds; 0 if there are none. */
@@ -43,11 +46,15 @@ public final class TimeLeft {
                         .plusSeconds((int) (GRACE_SECONDS + SLOWEST * usualSeconds(rounds))));
   }
 
-  /** Remaining seconds; empty before round 0 has closed, and while the run stands still. */
+  /** Remaining seconds; empty until five rounds have closed, and while the run stands still. */
   public static OptionalDouble seconds(RunView view) {
+    return seconds(view, Instant.now());
+  }
+
+  static OptionalDouble seconds(RunView view, Instant now) {
     double[] rounds = view.seconds();
     int left = view.lastRound() - view.lastClosedRound();
-    return rounds.length == 0 || stallsAt(view).filter(Instant.now()::isAfter).isPresent()
+    return rounds.length < MIN_ROUNDS || stallsAt(view).filter(now::isAfter).isPresent()
         ? OptionalDouble.empty()
         : OptionalDouble.of(left * usualSeconds(rounds));
   }
