@@ -152,7 +152,7 @@ final class GeneratedRun implements AutoCloseable {
     if (!LogKeys.isOfRun(entry.key(), run.id())) {
       return;
     }
-    follow(basis, entry, serdes);
+    follow(entry);
     if (entry.topic() == Topic.AGGREGATES) {
       missingAggregates--;
     } else if (entry.topic() == Topic.SUBMISSIONS) {
@@ -186,14 +186,8 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   private void send(UpdateSubmitted submission, UpdateRecords.Encoder encoder) {
-    signed(run, submission, key, encoder).send(writer, serdes);
-  }
-
-  /** The records of an update with all parameters. */
-  static UpdateRecords signed(
-      TrainingPlan run, UpdateSubmitted submission, KeyPair key, UpdateRecords.Encoder encoder) {
     UpdateShape shape = new UpdateShape(run.shards(), run.layout().size(), 0);
-    return UpdateRecords.of(run, shape, submission, encoder, key.getPrivate());
+    UpdateRecords.of(run, shape, submission, encoder, key.getPrivate()).send(writer, serdes);
   }
 
   @Override
@@ -219,7 +213,8 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   /** Defines a run as an operator would, and publishes its mask. */
-  static TrainingPlan define(EventLog log, String id, Overrides given) throws InterruptedException {
+  private static TrainingPlan define(EventLog log, String id, Overrides given)
+      throws InterruptedException {
     TrainingPlan run =
         TrainingPlans.define(log, RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
@@ -236,28 +231,20 @@ final class GeneratedRun implements AutoCloseable {
     return mask;
   }
 
-  static UpdateRecords update(
-      TrainingPlan run, Basis basis, String agent, float[] delta, KeyPair key) {
-    Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
-    UpdateSubmitted submission = submission(run, basis.getFirstRound(), agent);
-    submission.setBasis(basis);
-    return signed(run, submission, key, (_, _, from, count) -> encoding.encode(delta, from, count));
-  }
-
-  static UpdateSubmitted submission(TrainingPlan run, int round, String agent) {
+  private static UpdateSubmitted submission(TrainingPlan run, int round, String agent) {
     long weight = run.isPrivate() && !run.keepers().contains(agent) ? run.samplesPerRound() : 1;
     return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(weight).build();
   }
 
   /** The basis of updates before any round is open. */
-  static Basis basis(TrainingPlan run) {
+  private static Basis basis(TrainingPlan run) {
     ByteBuffer none = ByteBuffer.allocate(0);
     return new Basis(
         ContentDigest.of(run.definition()), none, fullMask(run).getDigest(), none, -1, none);
   }
 
-  /** Moves a basis to the round that is open after an entry. A rejection ends the benchmark. */
-  static void follow(Basis basis, LogReader.Entry entry, LogSerdes serdes) {
+  /** Moves the basis to the round that is open after an entry. A rejection ends the benchmark. */
+  private void follow(LogReader.Entry entry) {
     if (entry.topic() == Topic.ROUNDS || entry.topic() == Topic.ROSTERS) {
       switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
         case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());

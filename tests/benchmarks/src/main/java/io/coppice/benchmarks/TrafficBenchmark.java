@@ -23,6 +23,8 @@ import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,6 +34,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.apache.commons.io.FileUtils;
@@ -152,7 +155,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
           port.up.get(),
           reports.stream().mapToLong(AgentRound::getBytesDown).sum(),
           reports.stream().mapToLong(AgentRound::getBytesUp).sum(),
-          RelayLoad.cpuTime(process).toMillis());
+          process.info().totalCpuDuration().orElseThrow().toMillis());
     }
   }
 
@@ -236,7 +239,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
       command.addAll(List.of("--http-port=0", "--directory=" + home));
       command.add("--key-file=" + Files.copy(keyFile, home.resolve("key.pem")));
       CountedPort port = way == Way.direct ? direct(command) : throughRelay(name, home, command);
-      Process process = RelayLoad.start(TrafficBenchmark.class, command.toArray(String[]::new));
+      Process process = fork(command);
       keep(() -> process.destroyForcibly().waitFor());
       parts.add(new Part(words[0], process, port, new ArrayList<>()));
     }
@@ -252,13 +255,19 @@ public final class TrafficBenchmark implements Callable<Integer> {
     /** Each part gets a relay of its own, because the relay's address must be the counted one. */
     private CountedPort throughRelay(String partner, Path home, List<String> command)
         throws IOException {
-      int listening = RelayLoad.freePort();
+      int listening;
+      try (ServerSocket free = new ServerSocket(0)) {
+        listening = free.getLocalPort();
+      }
       CountedPort port = keep(new CountedPort(listening));
       Coalition coalition = Coalition.in(home.resolve("coalition"), port.address());
       Endpoint endpoint = Endpoint.open(coalition, listening);
       keep(new RelayServer(log, coalition.partners(), endpoint, new SimpleMeterRegistry()));
       Invitation invitation = coalition.invite(partner);
-      Membership member = RelayLoad.membership(invitation, home);
+      Path own = home.resolve("key.pem");
+      Membership member =
+          new Membership(
+              invitation.address(), partner, own, invitation.certificate(), Optional.empty());
       invitation.redeem(member, Voucher.agentOf(partner, key));
       port.up.set(0);
       port.down.set(0);
@@ -299,5 +308,25 @@ public final class TrafficBenchmark implements Callable<Integer> {
       open.forEach(resource -> Failures.closeQuietly(resource, "a part of the benchmark"));
       FileUtils.deleteDirectory(directory.toFile());
     }
+  }
+
+  /** Starts this class in a process of its own, which ends with this one. */
+  private static Process fork(List<String> arguments) throws IOException {
+    ProcessBuilder builder =
+        new ProcessBuilder(
+            ProcessHandle.current().info().command().orElseThrow(),
+            "--add-modules=jdk.incubator.vector",
+            "--enable-native-access=ALL-UNNAMED",
+            "--sun-misc-unsafe-memory-access=allow",
+            "-XX:+UseSerialGC",
+            "-Xmx700m",
+            "-XX:+ExitOnOutOfMemoryError",
+            "--class-path=" + System.getProperty("java.class.path"),
+            TrafficBenchmark.class.getName());
+    builder.command().addAll(arguments);
+    builder.redirectError(Redirect.INHERIT).redirectOutput(Redirect.DISCARD);
+    Process process = builder.start();
+    Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
+    return process;
   }
 }

@@ -38,7 +38,7 @@ class BenchmarksTest {
                         .shouldFailOnError(true)
                         .build())
                 .run())
-        .hasSize(6);
+        .hasSize(4);
   }
 
   @Test
