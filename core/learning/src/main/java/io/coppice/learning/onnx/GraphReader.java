@@ -178,7 +178,8 @@ final class GraphReader {
     (constant == null ? value(node, 0).shape() : constant.shape())
         .forEach(length -> shape.add((double) length));
     Attributes attributes = new Attributes(node);
-    int from = Math.floorMod((int) attributes.integer("start", 0), shape.size() + 1);
+    long start = attributes.integer("start", 0);
+    int from = Math.clamp(start < 0 ? start + shape.size() : start, 0, shape.size());
     int to = (int) Math.min(attributes.integer("end", shape.size()), shape.size());
     attributes.finish();
     double[] part =

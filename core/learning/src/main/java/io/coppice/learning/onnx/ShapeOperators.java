@@ -140,6 +140,7 @@ final class ShapeOperators {
         reader.has(node, 3)
             ? reader.constant(node, 3).integers()
             : IntStream.range(0, rank).mapToObj(i -> (long) i).toList();
+    checkArgument(given.size() == 2 * axes.size(), "its pads %s must be two for each axis", given);
     int[] before = new int[rank];
     int[] after = new int[rank];
     for (int i = 0; i < axes.size(); i++) {
@@ -153,7 +154,6 @@ final class ShapeOperators {
     boolean fits =
         rank > 2
             && before[0] + after[0] + before[1] + after[1] == 0
-            && given.size() == 2 * axes.size()
             && given.stream().allMatch(p -> p >= 0);
     checkArgument(fits, "Coppice adds rows and columns of zeros, which %s are not", given);
     return x.then(

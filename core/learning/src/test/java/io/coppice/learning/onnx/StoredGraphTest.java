@@ -112,7 +112,9 @@ class StoredGraphTest {
       }
       model
           .getGraphBuilder()
-          .addNode(node("Shape", "s", node.getInput(0)))
+          .addNode(
+              node("Shape", "s", node.getInput(0)).toBuilder()
+                  .addAttribute(Protos.integer("start", -4)))
           .addNode(node("Gather", "n", "s", "zero"))
           .addNode(node("Unsqueeze", "v", "n", "axis"))
           .addNode(node("Concat", "target", "v", "rest"))
