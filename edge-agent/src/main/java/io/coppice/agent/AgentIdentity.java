@@ -1,7 +1,7 @@
 package io.coppice.agent;
 
 import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.Participant;
+import io.coppice.consent.RunMember;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.schemas.LogKeys;
@@ -37,10 +37,10 @@ public record AgentIdentity(String agentId, AgentKey key, ConsentPolicy consent)
    * Returns the agent in a run. In its transactional id, the agent's name precedes the run's, so
    * ACLs can grant the ids by prefix. No name contains a dot.
    */
-  Participant in(EventLog log, RunDefinition run) {
+  RunMember in(EventLog log, RunDefinition run) {
     String id = log.cluster().topicPrefix() + "agent." + agentId + "." + run.id();
     // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
     String suffix = run.hasShortLedger() ? "." + PublicKeys.fingerprint(publicKey()) : "";
-    return new Participant(log, run, id + suffix, agentId, key.pair().getPrivate());
+    return new RunMember(log, run, id + suffix, agentId, key.pair().getPrivate());
   }
 }

@@ -14,21 +14,21 @@ public final class DefinitionRefusal extends RestartingWorker.Work {
 
   private static final Logger LOG = LoggerFactory.getLogger(DefinitionRefusal.class);
 
-  private final Participant participant;
+  private final RunMember member;
 
   /**
-   * @param participant in a run that has a {@link TrainingPlans#fault}
+   * @param member in a run that has a {@link TrainingPlans#fault}
    */
-  public DefinitionRefusal(Participant participant) {
-    this.participant = participant;
+  public DefinitionRefusal(RunMember member) {
+    this.member = member;
   }
 
   @Override
   public void run() {
-    if (participant.log().state(participant.run()).isOver()) {
+    if (member.log().state(member.run()).isOver()) {
       return;
     }
-    LOG.error(TrainingPlans.refusal(participant.run()).orElseThrow());
-    participant.decline(AbsenceReason.DEFINITION);
+    LOG.error(TrainingPlans.refusal(member.run()).orElseThrow());
+    member.decline(AbsenceReason.DEFINITION);
   }
 }

@@ -13,10 +13,10 @@ import java.util.Optional;
  *
  * @param key signs its statements
  */
-public record Participant(
+public record RunMember(
     EventLog log, RunDefinition run, String transactionalId, String name, PrivateKey key) {
 
-  /** Opens a writer, which fences any earlier one of this participant. */
+  /** Opens a writer, which fences any earlier one of this member. */
   public TransactionalWriter openWriter() {
     return new TransactionalWriter(log.cluster(), transactionalId, run.id());
   }

@@ -1,7 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.Participant;
+import io.coppice.consent.RunMember;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import java.security.KeyPair;
@@ -16,8 +16,8 @@ import java.security.KeyPair;
  */
 public record KeeperIdentity(String name, KeyPair key, ConsentPolicy consent, boolean verifies) {
 
-  Participant in(EventLog log, RunDefinition run) {
+  RunMember in(EventLog log, RunDefinition run) {
     String transactionalId = log.cluster().topicPrefix() + "keeper." + name + "." + run.id();
-    return new Participant(log, run, transactionalId, name, key.getPrivate());
+    return new RunMember(log, run, transactionalId, name, key.getPrivate());
   }
 }
