@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Optional;
+import java.util.function.Supplier;
 import picocli.CommandLine.Option;
 
 /** The options for the device's data, and the data that they name. */
@@ -57,13 +58,9 @@ final class DeviceData {
       throw UserError.badInput("--hold-out is " + holdOut + "; it must be at least 0 and below 1.");
     }
     int part = slot.orElse(index);
-    Dataset all =
-        UserError.reading(
-            "--data",
-            () ->
-                schema
-                    .map(store -> store.readAgreed(data))
-                    .orElseGet(() -> Datasets.open(data, Split.TRAIN)));
+    Supplier<Dataset> reader =
+        () -> schema.isPresent() ? schema.get().readAgreed(data) : Datasets.open(data, Split.TRAIN);
+    Dataset all = UserError.reading("--data", reader);
     return holdOut(partition == null ? all : part(all, part), part);
   }
 

@@ -18,6 +18,7 @@ import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsResult.ListOffsetsResultInfo;
 import org.apache.kafka.clients.admin.MemberDescription;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
@@ -59,21 +60,14 @@ public record AggregatorGroup(List<Instance> instances, Instance unassigned) {
    */
   public static AggregatorGroup read(Admin admin, ClusterConfig cluster, String applicationId)
       throws ExecutionException, InterruptedException {
-    List<TopicPartition> inputs =
-        admin
-            .describeTopics(
-                Stream.concat(InputRecords.BY_SHARD.stream(), InputRecords.BY_RUN.stream())
-                    .map(cluster::name)
-                    .toList())
-            .allTopicNames()
-            .get()
-            .values()
-            .stream()
-            .flatMap(
-                topic ->
-                    topic.partitions().stream()
-                        .map(p -> new TopicPartition(topic.name(), p.partition())))
+    List<String> names =
+        Stream.concat(InputRecords.BY_SHARD.stream(), InputRecords.BY_RUN.stream())
+            .map(cluster::name)
             .toList();
+    List<TopicPartition> inputs = new ArrayList<>();
+    for (TopicDescription topic : admin.describeTopics(names).allTopicNames().get().values()) {
+      topic.partitions().forEach(p -> inputs.add(new TopicPartition(topic.name(), p.partition())));
+    }
     Backlog backlog =
         new Backlog(
             cluster,

@@ -99,17 +99,9 @@ public final class Telemetry {
 
   /** Counts an unusable record of an input topic in {@code coppice.records.rejected}. */
   public void recordRejected(Topic topic, RejectReason reason) {
-    quietly(
-        () ->
-            meters
-                .counter(
-                    "coppice.records.rejected",
-                    "Unusable records that were put into the topic rejects",
-                    "topic",
-                    topic.suffix(),
-                    "reason",
-                    Meters.label(reason))
-                .increment());
+    String about = "Unusable records that were put into the topic rejects";
+    String[] tags = {"topic", topic.suffix(), "reason", Meters.label(reason)};
+    quietly(() -> meters.counter("coppice.records.rejected", about, tags).increment());
   }
 
   /** Counts a task that has rebuilt its state from the log. */

@@ -38,17 +38,12 @@ final class InitialVerifier {
           found.add(shard);
           records.putIfAbsent(shard.getShard(), record);
         });
-    float[] parameters =
-        found
-            .latest()
-            .map(Checkpoints.Checkpoint::values)
-            .orElseThrow(
-                () ->
-                    Violation.missing(
-                        Topic.MODELS,
-                        0,
-                        "The initial weights of run %s are missing or incomplete.",
-                        run.id()));
+    Optional<Checkpoints.Checkpoint> latest = found.latest();
+    if (latest.isEmpty()) {
+      throw Violation.missing(
+          Topic.MODELS, 0, "The initial weights of run %s are missing or incomplete.", run.id());
+    }
+    float[] parameters = latest.get().values();
     Optional<ParameterTensor> changed = ImportedNetwork.changed(run, parameters);
     if (changed.isPresent()) {
       int shard = changed.get().offset() / run.definition().getShardValues();

@@ -32,14 +32,12 @@ public final class RoundReader implements AutoCloseable {
    * A round's records.
    *
    * @param mask in force in the round
-   * @param nextMask takes effect in the round after it; empty if the mask stays
    * @param deltas shards of what was added to the model
    * @param uploads shards of the uploads for the mask decision; empty if there were none
    */
   public record Round(
       RoundClosed closed,
       MaskPublished mask,
-      Optional<MaskPublished> nextMask,
       List<AggregateShard> deltas,
       List<AggregateShard> uploads) {
 
@@ -100,13 +98,7 @@ public final class RoundReader implements AutoCloseable {
       return ends("the aggregate of round " + round + " is not complete");
     }
     last = round;
-    return Optional.of(
-        new Round(
-            closed,
-            mask,
-            peekMask().filter(m -> m.getEffectiveRound() == round + 1),
-            delta.get(),
-            upload.get()));
+    return Optional.of(new Round(closed, mask, delta.get(), upload.get()));
   }
 
   private <T> Optional<T> ends(String why) {

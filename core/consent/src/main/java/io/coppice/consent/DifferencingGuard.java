@@ -17,6 +17,7 @@ import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -182,17 +183,14 @@ public final class DifferencingGuard {
    * image of a class, however many the other classes have got.
    */
   static List<DifferencingGuard> byClass(PartnerHome home, Dataset labelled) {
-    return Stream.of(labelled.groupedBy(labelled::label))
-        .map(labelled::subset)
-        .map(
-            ofClass ->
-                new DifferencingGuard(
-                    home,
-                    ofClass,
-                    RareValueSuppression.MIN_PEOPLE,
-                    "class-" + hash(ofClass.className(0)) + ".txt",
-                    List::of))
-        .toList();
+    List<DifferencingGuard> guards = new ArrayList<>();
+    for (int[] rows : labelled.groupedBy(labelled::label)) {
+      Dataset ofClass = labelled.subset(rows);
+      String file = "class-" + hash(ofClass.className(0)) + ".txt";
+      guards.add(
+          new DifferencingGuard(home, ofClass, RareValueSuppression.MIN_PEOPLE, file, List::of));
+    }
+    return guards;
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import static io.coppice.common.Preconditions.format;
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.PARTNERS;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /** The partners of a private run that is only a trial. */
@@ -42,16 +44,9 @@ public final class LocalPartners {
    * @param keys gives the key of a partner or agent
    */
   public static Facts.Members of(int count, Function<String, KeyPair> keys) {
-    return of(
-        agentIds(count),
-        IntStream.range(0, count)
-            .mapToObj(
-                p ->
-                    count <= 26
-                        ? "partner-" + (char) ('a' + p)
-                        : String.format(Locale.ROOT, "partner-%05d", p))
-            .toList(),
-        keys);
+    IntFunction<String> name =
+        p -> count <= 26 ? "partner-" + (char) ('a' + p) : format("partner-%05d", p);
+    return of(agentIds(count), IntStream.range(0, count).mapToObj(name).toList(), keys);
   }
 
   /** A coalition whose agents belong to the partners in turn. */

@@ -357,15 +357,11 @@ public record Units(
           numbers[unit] = numbers[root];
         }
       }
-      List<Group> groups =
-          members.entrySet().stream()
-              .map(
-                  entry ->
-                      new Group(
-                          entry.getValue().stream().mapToInt(unit -> unit).toArray(),
-                          fixed.containsKey(entry.getKey()),
-                          channels.get(entry.getKey())))
-              .toList();
+      List<Group> groups = new ArrayList<>();
+      for (int group : members.keySet()) {
+        int[] units = members.get(group).stream().mapToInt(unit -> unit).toArray();
+        groups.add(new Group(units, fixed.containsKey(group), channels.get(group)));
+      }
       Map<String, int[]> numbered = new LinkedHashMap<>();
       rows.forEach((name, value) -> numbered.put(name, numbered(value, numbers)));
       Map<String, Obstacle> obstacles = new LinkedHashMap<>();
@@ -373,20 +369,12 @@ public record Units(
         obstacles.computeIfAbsent(
             layer.name, _ -> fixed.get(root(sameGroup, groupOf.get(layer.made[0]))));
       }
-      return new Units(
-          count,
-          layers.stream()
-              .map(
-                  layer ->
-                      new Layer(
-                          layer.name,
-                          numbered(layer.made, numbers),
-                          numbered(layer.read, numbers),
-                          layer.kernel))
-              .toList(),
-          groups,
-          numbered,
-          obstacles);
+      List<Layer> renumbered = new ArrayList<>();
+      for (Layer layer : layers) {
+        int[] made = numbered(layer.made, numbers);
+        renumbered.add(new Layer(layer.name, made, numbered(layer.read, numbers), layer.kernel));
+      }
+      return new Units(count, List.copyOf(renumbered), List.copyOf(groups), numbered, obstacles);
     }
 
     private static int[] numbered(int[] value, int[] numbers) {

@@ -1,6 +1,7 @@
 package io.coppice.run;
 
 import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
@@ -125,15 +126,9 @@ public final class ImportedNetwork {
   static Architecture architecture(TrainingRun run) {
     ModelDefinition model = run.getModel();
     String name = run.getArchitecture().getNetwork();
-    Architecture read =
-        layers(model)
-            .orElseThrow(
-                () ->
-                    new IllegalArgumentException(
-                        "Coppice has no layers for the network "
-                            + name
-                            + "; only agents that know it can compute it (docs/models.md)."))
-            .architecture();
+    String unknown =
+        "Coppice has no layers for the network %s; only agents that know it can compute it (docs/models.md).";
+    Architecture read = layers(model).orElseThrow(() -> illegal(unknown, name)).architecture();
     List<Integer> input = List.of(read.channels(), read.height(), read.width());
     checkArgument(
         read.network().equals(name)

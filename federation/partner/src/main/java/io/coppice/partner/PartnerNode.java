@@ -762,14 +762,10 @@ public final class PartnerNode implements AutoCloseable {
         .flatMap(List::stream)
         .forEach(line -> now.add(new PartnerEvent.Problem(line)));
     agent.waiting().forEach(line -> now.add(new PartnerEvent.Notice(line)));
-    device
-        .memory()
-        .open()
-        .forEach(
-            (run, mb) ->
-                now.add(
-                    new PartnerEvent.Detail(
-                        "Run " + run + " needs about " + mb + " MB of memory.")));
+    for (var run : device.memory().open().entrySet()) {
+      String need = "Run %s needs about %s MB of memory.".formatted(run.getKey(), run.getValue());
+      now.add(new PartnerEvent.Detail(need));
+    }
     agent.phases().forEach((run, phase) -> event(run, phase).ifPresent(now::add));
     return now;
   }

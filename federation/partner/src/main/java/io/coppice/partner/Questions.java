@@ -128,15 +128,13 @@ final class Questions {
   }
 
   private boolean isYes(Question question) {
+    String where =
+        Shell.option(
+            "'coppice join' in a terminal", "this script in a terminal or an open notebook");
     return approver
         .approve(question)
         .orElseThrow(
-            () ->
-                UserError.badInput(
-                    "This question needs an answer: run %s once.",
-                    Shell.option(
-                        "'coppice join' in a terminal",
-                        "this script in a terminal or an open notebook")));
+            () -> UserError.badInput("This question needs an answer: run %s once.", where));
   }
 
   private Set<Partner> awaitPartners(int least) throws InterruptedException {

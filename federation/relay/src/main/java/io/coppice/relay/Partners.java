@@ -209,15 +209,9 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
    */
   synchronized void redeem(String line, String signature) throws IOException {
     TrustedKey agent = agent(line);
+    String unknown = "Partner %s is not invited, or no longer: ask the operator." + AFTER_RESTORE;
     Partner partner =
-        find(agent.getPartner())
-            .orElseThrow(
-                () ->
-                    Refusal.of(
-                        403,
-                        "Partner %s is not invited, or no longer: ask the operator."
-                            + AFTER_RESTORE,
-                        agent.getPartner()));
+        find(agent.getPartner()).orElseThrow(() -> Refusal.of(403, unknown, agent.getPartner()));
     if (!Signatures.isSigned(
         Invitation.redeemed(address, line), Sessions.signature(signature), partner.invitation())) {
       throw Refusal.of(

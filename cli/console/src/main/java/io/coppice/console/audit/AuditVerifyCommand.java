@@ -230,15 +230,11 @@ final class AuditVerifyCommand extends Subcommand {
           "The ledger has no verdict on %s after the last round.%n",
           Figures.count(result.withoutVerdict(), "submission"));
     }
-    result
-        .earlyEnd()
-        .ifPresent(
-            end ->
-                out.printf(
-                    "The run ended after %d of %s: %s.%n",
-                    result.lastRound() + 1,
-                    Figures.count(run.lastRound() + 1, "round"),
-                    EventText.of(end)));
+    if (result.earlyEnd().isPresent()) {
+      String planned = Figures.count(run.lastRound() + 1, "round");
+      String why = EventText.of(result.earlyEnd().get());
+      out.printf("The run ended after %d of %s: %s.%n", result.lastRound() + 1, planned, why);
+    }
     if (!result.head().isEmpty()) {
       out.printf(
           "Seal%s: %s%n%s%n",

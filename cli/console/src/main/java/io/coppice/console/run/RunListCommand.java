@@ -10,6 +10,7 @@ import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -33,13 +34,10 @@ final class RunListCommand extends Subcommand {
         ArrayNode list = new ObjectMapper().createArrayNode();
         runs.forEach(run -> list.add(RunJson.of(run)));
         for (RunDefinition run : all) {
-          TrainingPlans.refusal(run)
-              .ifPresent(
-                  why ->
-                      list.addObject()
-                          .put("run", run.id())
-                          .put("state", "refused")
-                          .put("warning", why));
+          Optional<String> why = TrainingPlans.refusal(run);
+          if (why.isPresent()) {
+            list.addObject().put("run", run.id()).put("state", "refused").put("warning", why.get());
+          }
         }
         out.println(list.toPrettyString());
       } else if (all.isEmpty()) {

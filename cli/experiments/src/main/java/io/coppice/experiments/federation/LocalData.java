@@ -92,16 +92,13 @@ public final class LocalData {
    * @throws UserError naming the option that is wrong
    */
   public LocalData(Options options, Overrides given, Purpose purpose) {
-    this(
-        options,
-        given,
-        purpose,
-        () ->
-            Datasets.parts(
-                options.path(),
-                DataDefaults.label(given),
-                data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
+    this(options, given, purpose, () -> parts(options, given));
     limitFacts();
+  }
+
+  private static Datasets.Parts parts(Options options, Overrides given) {
+    Partitioner partitioner = Partitioners.parse(options.partition().orElse("iid"));
+    return Datasets.parts(options.path(), DataDefaults.label(given), partitioner::sites);
   }
 
   /** Returns these data for a run without noise. No file is read again. */

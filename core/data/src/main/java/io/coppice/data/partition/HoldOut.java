@@ -36,7 +36,8 @@ public final class HoldOut {
    * Takes the latest groups. Random ones would have their neighbours in the training data.
    *
    * @param share of the groups, between 0 and 1
-   * @return indices into {@code data}; empty without a {@link People#timeline}
+   * @return indices into {@code data}; empty without a {@link
+   *     io.coppice.data.SampleGroups#timeline}
    */
   public static Optional<BitSet> latest(Dataset data, double share) {
     return data.grouping()

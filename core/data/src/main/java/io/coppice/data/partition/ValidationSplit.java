@@ -134,11 +134,8 @@ public record ValidationSplit(
     Set<Long> seen = new HashSet<>();
     List<Integer> people =
         IntStream.range(0, table.size())
-            .filter(
-                i ->
-                    seen.add(table.subject(i))
-                        && ranks[i] < MAX_SHARE
-                        && !trained.contains(hashes.applyAsLong(i)))
+            .filter(i -> seen.add(table.subject(i)))
+            .filter(i -> ranks[i] < MAX_SHARE && !trained.contains(hashes.applyAsLong(i)))
             .boxed()
             .sorted(Comparator.comparingDouble(i -> ranks[i]))
             .toList();

@@ -149,15 +149,12 @@ final class BoxFolders {
     DocumentBuilder parser = BoxFormats.xml();
     for (Path file : files.stream().filter(BoxFormats::isVoc).toList()) {
       formatName = "Pascal VOC";
-      BoxFormats.voc(file, name(file), parser)
-          .ifPresentOrElse(
-              found::add,
-              () ->
-                  tally.add(
-                      "malformed-xml",
-                      "Skipped %s with malformed XML, or a DOCTYPE",
-                      "file",
-                      name(file)));
+      Optional<Sheet> sheet = BoxFormats.voc(file, name(file), parser);
+      sheet.ifPresent(found::add);
+      if (sheet.isEmpty()) {
+        tally.add(
+            "malformed-xml", "Skipped %s with malformed XML, or a DOCTYPE", "file", name(file));
+      }
     }
     return found;
   }

@@ -142,13 +142,11 @@ public final class NamedPeople extends SampleGroups {
             .anyMatch(
                 column ->
                     column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY);
+    Predicate<Column> hasGroups =
+        column -> column.role() == ColumnRole.TOGETHER || column.different() >= MIN_GROUPS;
     return names.stream()
         .filter(NamedPeople::namesPeople)
-        .filter(
-            column ->
-                !areMany
-                    || column.role() == ColumnRole.TOGETHER
-                    || column.different() >= MIN_GROUPS)
+        .filter(column -> !areMany || hasGroups.test(column))
         .sorted(sparseLast)
         .findFirst();
   }
@@ -228,20 +226,13 @@ public final class NamedPeople extends SampleGroups {
   private Optional<Column> namedBy(int sample) {
     int row = rows[sample];
     Predicate<Column> hasName = column -> !isMissing(column.text(row));
-    return person
-        .filter(hasName)
-        .or(
-            () ->
-                lateNames.stream()
-                    .filter(hasName)
-                    .filter(column -> !ColumnRole.isAnswer(column.text(row)))
-                    .findFirst())
-        .or(
-            () ->
-                laterRepeats.keySet().stream()
-                    .filter(hasName)
-                    .filter(column -> laterRepeats.get(column).get(column.text(row)) > 1)
-                    .findFirst());
+    Stream<Column> late =
+        lateNames.stream().filter(hasName).filter(column -> !ColumnRole.isAnswer(column.text(row)));
+    Stream<Column> repeated =
+        laterRepeats.keySet().stream()
+            .filter(hasName)
+            .filter(column -> laterRepeats.get(column).get(column.text(row)) > 1);
+    return person.filter(hasName).or(late::findFirst).or(repeated::findFirst);
   }
 
   @Override

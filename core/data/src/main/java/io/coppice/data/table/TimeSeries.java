@@ -94,14 +94,13 @@ final class TimeSeries {
     }
     Stream<Column> words =
         table.columns().stream()
+            .filter(Column::hasWords)
             .filter(
                 column ->
-                    column.hasWords()
-                        && (ColumnRole.mayName(column.title())
-                            || !(column.isNumber() || time.hasOnlyDays())))
-            .filter(
-                column ->
-                    column.role() == ColumnRole.VALUES && column != label.column().orElse(null));
+                    ColumnRole.mayName(column.title())
+                        || !(column.isNumber() || time.hasOnlyDays()))
+            .filter(column -> column.role() == ColumnRole.VALUES)
+            .filter(column -> column != label.column().orElse(null));
     Stream.concat(names.stream(), words)
         .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
         .findFirst()

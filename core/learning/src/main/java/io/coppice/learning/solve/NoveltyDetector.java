@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -91,14 +92,9 @@ public record NoveltyDetector(
     ParameterTensor weight = weight(stack);
     int classes = weight.shape().getFirst();
     int features = weight.size() / classes;
+    IntPredicate isUsed = at -> Math.abs(parameters[weight.offset() + at]) > UNUSED_WEIGHT;
     return IntStream.range(0, features)
-        .filter(
-            i ->
-                IntStream.range(0, classes)
-                    .anyMatch(
-                        c ->
-                            Math.abs(parameters[weight.offset() + c * features + i])
-                                > UNUSED_WEIGHT))
+        .filter(i -> IntStream.range(0, classes).map(c -> c * features + i).anyMatch(isUsed))
         .toArray();
   }
 

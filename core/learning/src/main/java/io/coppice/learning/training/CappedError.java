@@ -29,16 +29,11 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
   public double[] of(float[] model, Mask mask, Dataset data) {
     float[] outputs = new Scores(data, architecture, loss, List.of()).outputs(model, mask);
     int classes = architecture.classes();
+    if (architecture.predictsNumber()) {
+      return byRecord(data, i -> error(data, i, _ -> outputs[i]));
+    }
     return byRecord(
-        data,
-        i ->
-            error(
-                data,
-                i,
-                c ->
-                    architecture.predictsNumber()
-                        ? outputs[i]
-                        : loss.probability(outputs, i * classes, classes, c)));
+        data, i -> error(data, i, c -> loss.probability(outputs, i * classes, classes, c)));
   }
 
   /**
@@ -73,13 +68,8 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
 
   private static double[] byRecord(Dataset data, IntToDoubleFunction errors) {
     return Stream.of(data.records())
-        .mapToDouble(
-            rows ->
-                IntStream.of(rows)
-                    .filter(data::isKnown)
-                    .mapToDouble(errors)
-                    .average()
-                    .orElse(Double.NaN))
+        .map(rows -> IntStream.of(rows).filter(data::isKnown))
+        .mapToDouble(known -> known.mapToDouble(errors).average().orElse(Double.NaN))
         .toArray();
   }
 }

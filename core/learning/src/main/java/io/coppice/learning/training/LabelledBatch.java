@@ -72,8 +72,7 @@ final class LabelledBatch {
   void forward(Dataset data, int[] indices, int from) {
     take(data, indices, from, network.batch());
     for (int i = 0; i < samples; i++) {
-      targets[i] =
-          data.isKnown(indices[from + i]) ? targets[i] : 0; // only RecordSum has such samples
+      targets[i] = data.isKnown(indices[from + i]) ? targets[i] : 0; // only in ClippedGradientSum
     }
     network.forward(images, logits);
   }

@@ -1,7 +1,5 @@
 package io.coppice.run.view;
 
-import java.util.stream.Stream;
-import io.coppice.schemas.TrustedKey;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
@@ -45,6 +43,7 @@ import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
@@ -54,6 +53,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -126,7 +126,10 @@ class RunViewTest {
         Stream.of("a", "b", "c").map(id -> Definitions.trusted(id, Definitions.anyKey())).toList();
     TrainingPlan run = TrainingPlan.of(Definitions.run("run").setTrustedKeys(keys).build(), 42);
     RunView view = new RunView(serdes, run, null, List::of);
-    ledger(view, new RunState(run), new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    ledger(
+        view,
+        new RunState(run),
+        new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
 
     assertThat(RunStatus.of(view)).hasToString("The run waits for agents: 0 of 2 have joined");
   }

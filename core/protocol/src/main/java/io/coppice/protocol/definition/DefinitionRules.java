@@ -128,14 +128,8 @@ public final class DefinitionRules {
         "training.clip needs an open run that averages updates with equal weights; leave it out.");
     int bits = definition.getEncoding().getBits();
     againstBits(definition, run.layout())
-        .ifPresent(
-            reason ->
-                problems.expect(
-                    bits == 0,
-                    "encoding.bits",
-                    "encoding.bits is %d; it must be 0 %s.",
-                    bits,
-                    reason));
+        .map(reason -> "encoding.bits is " + bits + "; it must be 0 " + reason + ".")
+        .ifPresent(text -> problems.expect(bits == 0, "encoding.bits", "%s", text));
   }
 
   /** Checks each single value that the aggregator or the relay computes with. */

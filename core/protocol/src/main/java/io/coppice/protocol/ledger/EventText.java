@@ -32,7 +32,8 @@ public final class EventText {
                   : count(opened.getParticipants().size(), "agent"));
       case LedgerEvent.Rejected(var rejected) ->
           String.format(
-              "%s rejects the update of %s. %s", name(rejected.getRound()), rejected.getAgentId(), rejected.getDetail());
+              "%s rejects the update of %s. %s",
+              name(rejected.getRound()), rejected.getAgentId(), rejected.getDetail());
       case LedgerEvent.Named(var named) ->
           String.format(
               "%s accepts no more updates. The keepers unblind the sum of %s.",

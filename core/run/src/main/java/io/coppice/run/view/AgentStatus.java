@@ -79,15 +79,13 @@ public final class AgentStatus {
               : "It has contributed to %s, last to %s."
                   .formatted(count(counted, "round"), Figures.round(lastCounted)));
     }
-    newest.forEach(
-        (reason, last) ->
-            lines.add(
-                "Rejected as %s: %s, last in %s. %s"
-                    .formatted(
-                        reason,
-                        count(rejections.get(reason), "update"),
-                        Figures.round(last.getRound()),
-                        PlainText.line(last.getDetail()))));
+    for (UpdateRejected last : newest.values()) {
+      String updates = count(rejections.get(last.getReason()), "update");
+      String detail = PlainText.line(last.getDetail());
+      lines.add(
+          "Rejected as %s: %s, last in %s. %s"
+              .formatted(last.getReason(), updates, Figures.round(last.getRound()), detail));
+    }
     if (newest.containsKey(RejectReason.BAD_SIGNATURE)) {
       lines.add(
           "If your agent logs another key, this id is taken. Start it with the key above, or with"

@@ -5,6 +5,7 @@ import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
@@ -128,15 +129,11 @@ public record RunStatus(
           missing.remove(agent);
         }
       }
-      run.excluded()
-          .forEach(
-              (agent, event) ->
-                  missing.put(
-                      agent,
-                      "is excluded since %s%s"
-                          .formatted(
-                              Figures.round(event.getRound()),
-                              EventText.by(event.getIssuer(), event.getReason()))));
+      for (AgentExcluded event : run.excluded().values()) {
+        String by = EventText.by(event.getIssuer(), event.getReason());
+        missing.put(
+            event.getAgentId(), "is excluded since " + Figures.round(event.getRound()) + by);
+      }
     }
     return missing;
   }

@@ -313,7 +313,8 @@ public final class RunView implements AutoCloseable {
         if (agents().contains(rejected.getAgentId())) {
           troubles.put(
               rejected.getAgentId(),
-              "was rejected in %s. %s".formatted(Figures.round(rejected.getRound()), rejected.getDetail()));
+              "was rejected in %s. %s"
+                  .formatted(Figures.round(rejected.getRound()), rejected.getDetail()));
         }
       }
       case LedgerEvent.Stopped(var stop) -> {

@@ -1,15 +1,14 @@
 package io.coppice.run.view;
 
-import io.coppice.schemas.RejectReason;
 import static io.coppice.common.Figures.bytes;
 import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 
 import io.coppice.common.Figures;
 import io.coppice.run.validation.ValidationCurve;
+import io.coppice.schemas.RejectReason;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 
 /**
  * A line about a run in a terminal. {@code run status} prints them, and a live display redraws
@@ -36,8 +35,9 @@ public record StatusLine(String label, String text) {
     }
     if (!run.rejections().isEmpty()) {
       int all = run.rejections().values().stream().mapToInt(Integer::intValue).sum();
-int late = run.rejections().getOrDefault(RejectReason.LATE, 0);
-lines.add(new StatusLine("rejected", count(all, "update") + ", " + late + " of them too late"));
+      int late = run.rejections().getOrDefault(RejectReason.LATE, 0);
+      lines.add(
+          new StatusLine("rejected", count(all, "update") + ", " + late + " of them too late"));
     }
     run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
     if (run.mask().isPresent() && run.run().algorithm().trainsNetwork()) {
@@ -47,13 +47,9 @@ lines.add(new StatusLine("rejected", count(all, "update") + ", " + late + " of t
     curve.abstention().ifPresent(why -> lines.add(new StatusLine("validated", why)));
     curve
         .newest()
-        .ifPresent(
-            score ->
-                lines.add(
-                    new StatusLine(
-                        "validated",
-                        "after round %d: %s (guessing: 1)"
-                            .formatted(score.round(), curve.text(score)))));
+        .map(
+            score -> "after round %d: %s (guessing: 1)".formatted(score.round(), curve.text(score)))
+        .ifPresent(text -> lines.add(new StatusLine("validated", text)));
     run.newestVerdict().ifPresent(verdict -> add(verdict, lines));
     run.newestClosedRound()
         .ifPresent(last -> lines.add(new StatusLine("per round", text(run, last))));

@@ -20,6 +20,7 @@ import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -317,16 +318,9 @@ final class CardPage {
     double span = Math.max(range.getMax() - min, Double.MIN_NORMAL);
     Function<JsonNode, String> place =
         value -> Figures.decimals(100 * (value.asDouble() - min) / span, 1);
+    IntFunction<String> label = at -> Notation.plain(Moments.rounded(min + span * at / 100, 3));
     List<?> ticks =
-        IntStream.of(0, 50, 100)
-            .mapToObj(
-                at ->
-                    Map.of(
-                        "at",
-                        at,
-                        "text",
-                        Notation.plain(Moments.rounded(min + span * at / 100, 3))))
-            .toList();
+        IntStream.of(0, 50, 100).mapToObj(at -> Map.of("at", at, "text", label.apply(at))).toList();
     List<?> points =
         map(
             bins,

@@ -50,6 +50,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -436,17 +437,10 @@ public record ModelCard(
   public ModelCard knowing(TrainingPlan run, long[] sum, Dataset photos, boolean isUnseen) {
     LayerStack stack = model.architecture().stack();
     Dataset inputs = photos.preprocessToPredict(model.data(), stack.input());
-    return with(
-        run.algorithm()
-            .noveltyDetector(run, model, sum)
-            .map(
-                found ->
-                    found.limitedBy(
-                        inputs.where(inputs::isKnown),
-                        isUnseen,
-                        stack,
-                        model.parameters(),
-                        model.mask())));
+    Dataset known = inputs.where(inputs::isKnown);
+    UnaryOperator<NoveltyDetector> limit =
+        found -> found.limitedBy(known, isUnseen, stack, model.parameters(), model.mask());
+    return with(run.algorithm().noveltyDetector(run, model, sum).map(limit));
   }
 
   /**

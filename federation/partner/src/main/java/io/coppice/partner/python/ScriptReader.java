@@ -111,21 +111,7 @@ public final class ScriptReader {
   private static List<SpecificRecord> events(
       EvidenceSource source, TrainingPlan run, Topic topic, String kind) {
     List<SpecificRecord> events = new ArrayList<>();
-    source.forEach(
-        run,
-        topic,
-        SpecificRecord.class,
-        (_, value) ->
-            events.add(
-                switch (value) {
-                  case LedgerEntry entry -> (SpecificRecord) entry.getEvent();
-                  case MetricEntry entry -> (SpecificRecord) entry.getEvent();
-                  case MaskPublished mask ->
-                      MaskPublished.newBuilder(mask)
-                          .setLayers(List.of())
-                          .build(); // bitmaps are large
-                  default -> value;
-                }));
+    source.forEach(run, topic, SpecificRecord.class, (_, value) -> events.add(event(value)));
     return events.stream().filter(event -> event.getSchema().getName().equals(kind)).toList();
   }
 
@@ -182,5 +168,15 @@ public final class ScriptReader {
     RunModel last = new ScriptEvaluator(live, run, script).follow(out);
     out.println("Run " + run.id() + " is finished.");
     pipe.sendWeights(run.id(), last.mask().appliedTo(last.parameters()));
+  }
+
+  private static SpecificRecord event(SpecificRecord record) {
+    return switch (record) {
+      case LedgerEntry entry -> (SpecificRecord) entry.getEvent();
+      case MetricEntry entry -> (SpecificRecord) entry.getEvent();
+      // Its bitmaps are large.
+      case MaskPublished mask -> MaskPublished.newBuilder(mask).setLayers(List.of()).build();
+      default -> record;
+    };
   }
 }

@@ -114,13 +114,9 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
       throws IOException {
     if (skipsBroken && hasLines(file)) {
       LineNumberReader text = text(file);
+      String broken = "%s:%s is not a JSON object in UTF-8";
       Runnable reportLine =
-          () ->
-              onBroken.accept(
-                  file.getFileName()
-                      + ":"
-                      + text.getLineNumber()
-                      + " is not a JSON object in UTF-8");
+          () -> onBroken.accept(broken.formatted(file.getFileName(), text.getLineNumber()));
       return text.lines()
           .filter(line -> !line.isBlank())
           .<JsonNode>mapMulti((line, next) -> parse(line).ifPresentOrElse(next, reportLine))
