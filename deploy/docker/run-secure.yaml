@@ -1,7 +1,7 @@
 # The run that deploy/docker/secure.yml starts: like run.yaml, but only for these agents, each with its key.
 run: digits-secure
 seed: 1
-rounds: 60
+rounds: 50
 privacy: false
 
 model:
@@ -10,7 +10,7 @@ model:
 agents:
   expected: 5
   quorum: 3
-  deadline: 30s
+  deadline: 2m
   trusted-keys: trusted-keys.txt
 
 training:

@@ -1,11 +1,10 @@
-# The run that docker-compose.yml starts: LeNet-5 on 12,000 handwritten digits, pruned while it trains. Rounds are short, and so is the
-# deadline. 'coppice run example' prints all settings, and docs/runs.md explains them.
+# The run that docker-compose.yml starts: LeNet-5 on 12,000 handwritten digits, pruned while it trains.
+# 'coppice run example' prints all settings, and docs/runs.md explains them.
 run: digits
 seed: 1
-rounds: 100
+rounds: 50
 
-privacy:                  # nobody can read a single agent's update: docs/privacy.md
-  partners: partners/partners.txt
+privacy: false            # everybody who reads the log can read every update
 
 model:
   network: lenet5
@@ -13,8 +12,7 @@ model:
 agents:
   expected: 6             # the run starts with this many; later agents join the next round
   quorum: 3
-  deadline: 30s
-  trusted-keys: partners/trusted-keys.txt
+  deadline: 2m            # the first round is slow, because all programs are still starting
 
 training:
   local-steps: 20

@@ -35,6 +35,10 @@ services:
       KAFKA_ADVERTISED_LISTENERS: CLIENTS://kafka-3:19092,HOST://127.0.0.1:${COPPICE_KAFKA_3_PORT:-9292},BROKER://kafka-3:19093
     volumes: ["./deploy/docker/secrets/broker:/etc/kafka/secrets:ro"]
 
+  relay:
+    environment:
+      COPPICE_BOOTSTRAP: kafka:19092,kafka-2:19092,kafka-3:19092
+
   access:
     environment:
       COPPICE_BOOTSTRAP: kafka:19093,kafka-2:19093,kafka-3:19093

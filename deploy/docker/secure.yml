@@ -4,6 +4,7 @@
 #   docker compose -f docker-compose.yml -f deploy/docker/secure.yml up
 #
 # Clients use SASL_SSL with SCRAM-SHA-512. Brokers, controllers and the administrator use certificates on separate listeners.
+# Its run is open. It cannot be combined with private.yml, whose keepers have no users.
 
 x-users: &users
   access: {condition: service_completed_successfully}
@@ -31,10 +32,9 @@ services:
 
   # Creates users and rights, and ends.
   access:
-    extends: {file: docker-compose.yml, service: run}
-    attach: false
+    extends: {file: deploy/docker/common.yml, service: command}
     restart: on-failure:5 # 'up' waits for it, and must learn of a failure
-    entrypoint: [coppice]
+    mem_limit: 512m
     command: [acls, apply, --file, /etc/coppice/acls.txt, --users, /etc/coppice/users.txt, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
     environment:
       COPPICE_BOOTSTRAP: kafka:19093
@@ -43,9 +43,8 @@ services:
       - ./deploy/docker/acls.txt:/etc/coppice/acls.txt:ro
       - ./deploy/docker/secrets/admin/users.txt:/etc/coppice/users.txt:ro
       - ./deploy/docker/secrets/admin/client.properties:/etc/coppice/client.properties:ro
-    depends_on: !override # the registry waits for its user
+    depends_on:
       kafka: {condition: service_healthy}
-      keys: {condition: service_completed_successfully}
 
   registry:
     depends_on: *users
@@ -75,25 +74,27 @@ services:
       COPPICE_AGENT_KEY_FILE: /etc/coppice/agents/{agent}.pem
     volumes: ["./deploy/docker/secrets/agents:/etc/coppice/agents:ro"]
 
-  # This is an open run. In a private one, every keeper needs its own user: docs/privacy.md.
-  keeper-a: {profiles: [private]}
-  keeper-b: {profiles: [private]}
-  keeper-c: {profiles: [private]}
-
   run:
     depends_on: *users
     environment:
       COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties
+      RUN_FILE: run-secure.yaml
     volumes:
       - ./deploy/docker/run-secure.yaml:/etc/coppice/run.yaml:ro
       - ./deploy/docker/secrets/operator/trusted-keys.txt:/etc/coppice/trusted-keys.txt:ro
       - ./deploy/docker/secrets/operator/client.properties:/etc/coppice/client.properties:ro
 
+  # As in private.yml.
   relay:
-    depends_on: *users
+    extends: {file: deploy/docker/common.yml, service: serves-partners}
+    user: &operator ${COPPICE_USER:-10001}
+    depends_on:
+      registry: {condition: service_healthy}
     environment:
       COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties
-    volumes: ["./deploy/docker/secrets/relay/client.properties:/etc/coppice/client.properties:ro"]
+    volumes:
+      - &coalition ${COPPICE_USER:+./}coalition:/var/lib/coppice/coalition
+      - ./deploy/docker/secrets/relay/client.properties:/etc/coppice/client.properties:ro
 
   page:
     depends_on: *users
@@ -104,4 +105,8 @@ services:
   coppice:
     environment:
       COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties
-    volumes: ["./deploy/docker/secrets/operator/client.properties:/etc/coppice/client.properties:ro"]
+    user: *operator
+    volumes: [*coalition, "./deploy/docker/secrets/operator/client.properties:/etc/coppice/client.properties:ro"]
+
+volumes:
+  coalition:

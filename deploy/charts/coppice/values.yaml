@@ -62,7 +62,7 @@ trial:
     seed: 1
     rounds: 100
     model: {network: lenet5}
-    agents: {deadline: 30s}
+    agents: {deadline: 2m}
     training: {local-steps: 20, batch: 20, learning-rate: 0.1}
     pruning: {policy: prunefl, reconfigure-every: 10, initial: false}
     evaluation: {every: 5}
