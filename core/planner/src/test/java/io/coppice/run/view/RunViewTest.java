@@ -43,7 +43,6 @@ import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
@@ -53,7 +52,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -104,7 +102,7 @@ class RunViewTest {
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
-    assertThat(RunStatus.of(view).missing()).containsOnlyKeys("a", "b");
+    assertThat(RunStatus.of(view)).hasToString("The run waits for agents: 0 of 1 have joined");
     ledger(view, state, new AgentAccepted("a", key, 100, 100L, Instant.EPOCH));
     assertThat(RunStatus.of(view).missing()).isEmpty();
     assertThat(RunStatus.of(view).toString())
@@ -118,20 +116,6 @@ class RunViewTest {
     assertThat(RunStatus.of(view).next()).contains("too old for this run");
     take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new AgentPresent("a", "1.0")));
     assertThat(RunStatus.of(view).next()).isEmpty();
-  }
-
-  @Test
-  void countsAgentsIfItHasSpareKeys() {
-    List<TrustedKey> keys =
-        Stream.of("a", "b", "c").map(id -> Definitions.trusted(id, Definitions.anyKey())).toList();
-    TrainingPlan run = TrainingPlan.of(Definitions.run("run").setTrustedKeys(keys).build(), 42);
-    RunView view = new RunView(serdes, run, null, List::of);
-    ledger(
-        view,
-        new RunState(run),
-        new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
-
-    assertThat(RunStatus.of(view)).hasToString("The run waits for agents: 0 of 2 have joined");
   }
 
   @Test
