@@ -339,7 +339,7 @@ class RunCommandsTest {
     call.addAll(List.of(other));
     assertThat(run(call.toArray(String[]::new)).out()).startsWith("Run lonely is defined.");
     assertThat(run("status", "--topic-prefix", "other.").out())
-        .startsWith("Run lonely is defined, but no aggregator has accepted it yet.");
+        .startsWith("Run lonely is defined, and waits for an aggregator.");
     assertRefused(
         run("stop", "--topic-prefix", "other.", "--timeout", "1"),
         1,

@@ -98,7 +98,11 @@ class RunViewTest {
                 List.of(Definitions.trusted("a", key), Definitions.trusted("b", spare)));
     definition.getParticipation().setExpectedAgents(1);
     definition.getParticipation().setQuorum(1);
-    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
+    TrainingPlan overdue = TrainingPlan.of(definition.setCreatedAt(Instant.EPOCH).build(), 42);
+    assertThat(RunStatus.of(new RunView(serdes, overdue, null, List::of)).missing())
+        .containsOnlyKeys("a", "b");
+
+    TrainingPlan run = TrainingPlan.of(definition.setCreatedAt(Instant.now()).build(), 42);
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));

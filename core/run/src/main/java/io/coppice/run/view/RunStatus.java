@@ -66,7 +66,7 @@ public record RunStatus(
     int joined = run.agents().size();
     int expected = run.run().definition().getParticipation().getExpectedAgents();
     return switch (run.standing()) {
-      case DEFINED -> "is defined, but no aggregator has accepted it yet";
+      case DEFINED -> "is defined, and waits for an aggregator";
       case WAITING -> {
         if (joined < expected) {
           yield "waits for agents: %d of %d have joined".formatted(joined, expected);
@@ -118,7 +118,10 @@ public record RunStatus(
       missing.putAll(run.troubles());
       List<String> unjoined = neededAgents(run);
       unjoined.forEach(agent -> missing.put(agent, "has not joined"));
-      run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
+      if (run.standing()
+          != RunView.Standing.DEFINED) { // nobody can join before the aggregator runs
+        run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
+      }
       run.silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
@@ -139,15 +142,18 @@ public record RunStatus(
   }
 
   /**
-   * The agents that the run waits for by name. A definition with spare keys waits only for a number
-   * of agents, because the owners of some keys may not exist.
+   * The agents that the run waits for by name. If it has spare keys, their owners may not exist. It
+   * then names them only when its start is overdue.
    */
   private static List<String> neededAgents(RunView run) {
-    List<String> unjoined = run.missingAgents();
-    int lacking =
-        run.run().definition().getParticipation().getExpectedAgents() - run.agents().size();
-    boolean hasSpareKeys = lacking > 0 && unjoined.size() > lacking;
-    return hasEnoughAgents(run) || hasSpareKeys ? List.of() : unjoined;
+    int keys = run.agents().size() + run.missingAgents().size();
+    boolean hasSpareKeys = keys > run.run().definition().getParticipation().getExpectedAgents();
+    boolean onlyCounts = hasSpareKeys && !isOlder(run, TIME_TO_JOIN.multipliedBy(10));
+    return hasEnoughAgents(run) || onlyCounts ? List.of() : run.missingAgents();
+  }
+
+  private static boolean isOlder(RunView run, Duration age) {
+    return Instant.now().isAfter(run.run().definition().getCreatedAt().plus(age));
   }
 
   private static boolean hasEnoughAgents(RunView run) {
@@ -185,8 +191,7 @@ public record RunStatus(
    * definition whose network or encoding it does not know, so it cannot say that it is too old.
    */
   public static String silence(RunView run) {
-    Instant due = run.run().definition().getCreatedAt().plus(TIME_TO_JOIN);
-    return run.hasSilentAgents() && !hasEnoughAgents(run) && Instant.now().isAfter(due)
+    return run.hasSilentAgents() && !neededAgents(run).isEmpty() && isOlder(run, TIME_TO_JOIN)
         ? "Silent agents may be offline, or too old for this run (docs/operations.md#upgrade)."
         : "";
   }
@@ -195,7 +200,7 @@ public record RunStatus(
   public static boolean isYoung(RunView run) {
     return run.standing() == RunView.Standing.WAITING
         && run.absent().isEmpty()
-        && Instant.now().isBefore(run.run().definition().getCreatedAt().plus(TIME_TO_JOIN));
+        && !isOlder(run, TIME_TO_JOIN);
   }
 
   /** Whether a private run cannot continue without somebody who is missing or late. */

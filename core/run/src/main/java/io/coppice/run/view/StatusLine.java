@@ -6,7 +6,6 @@ import static io.coppice.common.Figures.decimals;
 
 import io.coppice.common.Figures;
 import io.coppice.run.validation.ValidationCurve;
-import io.coppice.schemas.RejectReason;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -35,9 +34,8 @@ public record StatusLine(String label, String text) {
     }
     if (!run.rejections().isEmpty()) {
       int all = run.rejections().values().stream().mapToInt(Integer::intValue).sum();
-      int late = run.rejections().getOrDefault(RejectReason.LATE, 0);
       lines.add(
-          new StatusLine("rejected", count(all, "update") + ", " + late + " of them too late"));
+          new StatusLine("rejected", count(all, "update") + "; 'coppice tail rounds' says why"));
     }
     run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
     if (run.mask().isPresent() && run.run().algorithm().trainsNetwork()) {

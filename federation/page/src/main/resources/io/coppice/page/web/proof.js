@@ -142,7 +142,7 @@ function facts({ round, facts: { closing, contributions, rejections, silent }, d
               <td>${decimals(one.trainSeconds, 3)} s</td><td>${one.payloadBytes === undefined ? '–' : bytes(one.payloadBytes)}</td><td><code>${one.record}</code></td></tr>`,
           )}
           ${rejections.map(
-            (one) => html`<tr class="rejected"><th>${one.agent}</th><td colspan="4">rejected, ${one.reason}: ${one.detail}</td><td><code>${one.record}</code></td></tr>`,
+            (one) => html`<tr class="rejected"><th>${one.agent}</th><td colspan="4">rejected: ${one.detail}</td><td><code>${one.record}</code></td></tr>`,
           )}
         </tbody>
       </table>
