@@ -3,7 +3,7 @@
 #   docker build -f deploy/docker/Dockerfile -t coppice .                        # all programs
 #   docker build -f deploy/docker/Dockerfile --target agent -t coppice-agent .   # agents and keepers only
 #
-# With --build-arg WARM_UP=true, programs start in half the time. That adds minutes to the build,
+# With --build-arg WARM_UP=true, programs start in half the time. That adds about 90 s to the build,
 # and 230 MB to the image.
 
 # The compiler never runs under emulation. Only the native libraries differ between processors.
