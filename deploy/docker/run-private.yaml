@@ -1,7 +1,8 @@
 # The run that deploy/docker/private.yml starts: like run.yaml, but with secure aggregation.
+# It has more rounds, because PruneFL needs them to save traffic in a private run.
 run: digits-private
 seed: 1
-rounds: 50
+rounds: 100
 
 privacy:                  # nobody can read a single agent's update: docs/privacy.md
   partners: partners/partners.txt
