@@ -50,7 +50,6 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.UnitPruning;
@@ -293,7 +292,7 @@ public final class Continuation {
           .filter(setting -> setting.isIn("training") && !setting.equals(CLASS_WEIGHTS))
           .forEach(dropped::add);
       dropped.addAll(List.of(RANGE, PARTNER_PATIENCE, PARTNER_QUORUM, BITS, EVALUATION_PATIENCE));
-      if (TableDpSgd.isOf(run)) {
+      if (NoiseDefaults.areIn(run)) {
         dropped.add(ALGORITHM);
       }
     }

@@ -62,6 +62,11 @@ public final class NoiseDefaults {
         && draft.given().get(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME);
   }
 
+  /** Whether a definition trains as these defaults do. */
+  static boolean areIn(TrainingRun run) {
+    return TableDpSgd.isOf(run);
+  }
+
   /** Chooses algorithm and network of a draft that these defaults {@link #suit}. */
   static void chooseTraining(RunDraft draft) {
     draft.choose(TABLE_DP_SGD);
@@ -158,7 +163,7 @@ public final class NoiseDefaults {
    */
   static void continuing(RunDraft draft, TrainingPlan earlier) {
     TrainingRun run = earlier.definition();
-    boolean wasTable = TableDpSgd.isOf(run);
+    boolean wasTable = areIn(run);
     boolean isTable =
         !earlier.hasDifferentialPrivacy()
             && ImportedNetwork.isBuiltIn(run)

@@ -20,7 +20,6 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -67,7 +66,7 @@ final class PruningDefaults {
         draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent()
             && draft.chosen(INITIAL_PRUNING).equals(Optional.of(false));
     boolean isUsual =
-        draft.hasDifferentialPrivacy() ? TableDpSgd.isOf(run) : draft.isPrivate() || isSmall;
+        draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isSmall;
     if (isUsual || Settings.isTiny(run)) {
       try {
         take(draft, of(run));
@@ -144,7 +143,7 @@ final class PruningDefaults {
   static boolean areIn(TrainingRun run) {
 
     if (RunDefinition.hasDifferentialPrivacy(run)) {
-      return TableDpSgd.isOf(run) && SHARE.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
+      return NoiseDefaults.areIn(run) && SHARE.is(run, 0.5) && RECONFIGURE_EVERY.is(run, 1);
     }
     return run.getPrivacy() != null
         && of(run).stream().anyMatch(choice -> choice.setting().equals(SHARE) && choice.isIn(run));
