@@ -170,15 +170,10 @@ final class FinishedRuns {
   }
 
   private void warnIfTooLarge(String series, DeviceBudget budget) {
+    String kept = "You keep model %s, although it does not fit %s.";
     store
         .bestBeyond(series, budget)
-        .ifPresent(
-            name ->
-                say.warning(
-                    "over-budget",
-                    "You keep model %s, although it does not fit %s.",
-                    name,
-                    budget.options()));
+        .ifPresent(name -> say.warning("over-budget", kept, name, budget.options()));
   }
 
   private Assessment.Level assess(RunView view) {
