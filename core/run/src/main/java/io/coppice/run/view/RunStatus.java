@@ -118,8 +118,8 @@ public record RunStatus(
       missing.putAll(run.troubles());
       List<String> unjoined = neededAgents(run);
       unjoined.forEach(agent -> missing.put(agent, "has not joined"));
-      if (run.standing()
-          != RunView.Standing.DEFINED) { // nobody can join before the aggregator runs
+      // Nobody can join before the aggregator runs.
+      if (run.standing() != RunView.Standing.DEFINED) {
         run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       }
       run.silentKeepers()
@@ -287,7 +287,7 @@ public record RunStatus(
     if (!away.isEmpty()) {
       return wayOn(run, away);
     }
-    boolean maySkip = run.agents().size() >= participation.getQuorum();
+    boolean maySkip = run.agents().size() >= participation.getQuorum() && !lacksPartners(run);
     return maySkip ? "'coppice run resume' starts it without the others." : "";
   }
 }
