@@ -1,5 +1,6 @@
-# Adds to docker-compose.yml: a run with secure aggregation, in which the six agents belong to three partners.
-# It has no differential privacy, so its sums can still reveal samples (docs/privacy.md).
+# Adds to docker-compose.yml: a run with secure aggregation, in which the six agents belong to
+# three partners. It has no differential privacy, so its sums can still reveal samples
+# (docs/privacy.md).
 #
 #   export COMPOSE_FILE=docker-compose.yml:deploy/docker/private.yml
 #   docker compose up
