@@ -5,8 +5,9 @@
 #
 #   agent --updates--> aggregator --aggregates--> pruning-service --masks--> agent
 #
-# Each arrow is a Kafka topic. deploy/docker/common.yml has the limits, health checks and Kafka's settings.
-# Beside it, private.yml adds keepers and a relay, and monitoring.yml adds Grafana: see docs/operations.md.
+# Each arrow is a Kafka topic. deploy/docker/common.yml has the limits, health checks and Kafka's
+# settings. Beside it, private.yml adds keepers and a relay, and monitoring.yml adds Grafana: see
+# docs/operations.md.
 
 name: coppice
 
@@ -35,7 +36,8 @@ services:
     scale: 6
     environment:
       COPPICE_AGENT_ID: agent
-      # A replica holds the lowest free slot while it runs. The slot has a name, a key and a part of the data.
+      # A replica holds the lowest free slot while it runs. The slot has a name, a key and a part of
+      # the data.
       COPPICE_AGENT_SLOTS: /var/lib/coppice/slots
       COPPICE_AGENT_DATA: /data
       COPPICE_AGENT_PARTITION: dirichlet:0.5
@@ -45,7 +47,8 @@ services:
     mem_limit: 352m
     depends_on: *log
 
-  # A Kafka Streams application that opens rounds and sums their updates. You can scale it in mid-run.
+  # A Kafka Streams application that opens rounds and sums their updates. You can scale it in
+  # mid-run.
   aggregator:
     extends: {file: deploy/docker/common.yml, service: builds-image}
     command: [aggregator]
@@ -74,7 +77,8 @@ services:
     ports: ["127.0.0.1:${COPPICE_PAGE_PORT:-8085}:8085"]
     depends_on: *log
 
-  # Runs any command, and is not started by 'up': docker compose run --rm coppice tail updates --follow
+  # Runs any command, and is not started by 'up':
+  # docker compose run --rm coppice tail updates --follow
   coppice:
     extends: {file: deploy/docker/common.yml, service: command}
     profiles: [commands]

@@ -1,4 +1,5 @@
-# Templates that docker-compose.yml and the files beside this one extend. Do not start this file itself.
+# Templates that docker-compose.yml and the files beside this one extend. Do not start this file
+# itself.
 
 x-service: &service
   attach: false # 'up' shows only the service 'run'; 'docker compose logs' has the others
@@ -47,10 +48,12 @@ services:
     image: apache/kafka:4.3.1
     command: [/etc/coppice/start-broker]
     environment:
-      # A single one of these variables replaces all settings of the image, so this is the full list.
+      # A single one of these variables replaces all settings of the image, so this is the full
+      # list.
       CLUSTER_ID: Y29wcGljZS1jb21wb3NlMQ
       KAFKA_HEAP_OPTS: -Xms256m -Xmx512m
-      # Java's usual collector and its optimising compiler only pay off with many cores and heavy traffic.
+      # Java's usual collector and its optimising compiler only pay off with many cores and heavy
+      # traffic.
       KAFKA_JVM_PERFORMANCE_OPTS: -XX:+UseSerialGC -XX:TieredStopAtLevel=1
       KAFKA_PROCESS_ROLES: broker,controller
       KAFKA_NODE_ID: 1

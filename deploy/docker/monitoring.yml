@@ -1,4 +1,5 @@
-# Adds to docker-compose.yml: Prometheus on http://localhost:9090, and Grafana on http://localhost:3000.
+# Adds to docker-compose.yml: Prometheus on http://localhost:9090, and Grafana on
+# http://localhost:3000.
 #
 #   docker compose -f docker-compose.yml -f deploy/docker/monitoring.yml up
 
@@ -27,7 +28,8 @@ services:
     image: grafana/grafana:12.1.1
     user: "472:0"
     environment:
-      # Anybody on this machine may view the dashboard. Only the administrator may change it, in a copy.
+      # Anybody on this machine may view the dashboard. Only the administrator may change it, in a
+      # copy.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_SECURITY_ADMIN_PASSWORD: ${COPPICE_GRAFANA_PASSWORD:-coppice}

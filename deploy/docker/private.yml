@@ -20,7 +20,8 @@ x-keeper: &keeper
     registry: {condition: service_healthy}
 
 services:
-  # Creates the keys of all partners and agents, and ends. In a real run, each partner makes its own.
+  # Creates the keys of all partners and agents, and ends. In a real run, each partner makes its
+  # own.
   keys:
     extends: {file: deploy/docker/common.yml, service: command}
     restart: on-failure:5

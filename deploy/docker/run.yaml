@@ -1,5 +1,5 @@
-# The run that docker-compose.yml starts: LeNet-5 on 12,000 handwritten digits, pruned while it trains.
-# 'coppice run example' prints all settings, and docs/runs.md explains them.
+# The run that docker-compose.yml starts: LeNet-5 on 12,000 handwritten digits, pruned while it
+# trains. 'coppice run example' prints all settings, and docs/runs.md explains them.
 run: digits
 seed: 1
 rounds: 50
