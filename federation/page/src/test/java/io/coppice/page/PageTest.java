@@ -18,9 +18,12 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.view.Absence;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
@@ -28,6 +31,7 @@ import io.coppice.testing.Definitions;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
+import java.security.KeyPair;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -159,6 +163,29 @@ class PageTest {
                     assertThat(rows.get(round.round()))
                         .contains(String.format(Locale.ROOT, "%.4f", verdict.loss())));
       }
+    }
+  }
+
+  @Test
+  void aStartingAgentIsNoProblemUntilItReportsOne() throws Exception {
+    KeyPair keys = Signatures.newKeyPair();
+    TrainingRun.Builder definition =
+        Definitions.run("starting")
+            .setTrustedKeys(List.of(Definitions.trusted("a", Signatures.encode(keys.getPublic()))));
+    definition.getParticipation().setExpectedAgents(1);
+    definition.getParticipation().setQuorum(1);
+    try (WrittenRun run = new WrittenRun(log, definition.build());
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      Page page = context.newPage();
+      page.navigate(address("run/starting"));
+      Locator missing = page.locator(".trouble li");
+      assertThat(missing).hasText("a has not joined");
+      assertThat(missing).hasClass("waiting");
+
+      run.write(
+          () -> run.metric(Absence.of(run.run(), "a", AbsenceReason.DATA, keys.getPrivate())));
+
+      assertThat(missing).not().hasClass("waiting");
     }
   }
 

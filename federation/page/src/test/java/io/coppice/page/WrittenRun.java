@@ -85,7 +85,7 @@ final class WrittenRun implements AutoCloseable {
     writer.sendByRun(run.ledger(), log.serdes().rounds, run.id(), entry);
   }
 
-  private void metric(Object event) {
+  void metric(Object event) {
     writer.sendByRun(
         Topic.METRICS, log.serdes().metrics, run.id(), new MetricEntry(run.id(), event));
   }

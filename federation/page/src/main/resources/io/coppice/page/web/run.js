@@ -83,6 +83,12 @@ const prunes = ({ policy, density }) => density < 1 || policy !== 'none';
 /** The server sends no news about a run that stands still, so the browser's clock decides. */
 export const standsStill = (status, now) => now > Date.parse(status.stallsAt);
 
+const START_MILLIS = 3 * 60_000;
+
+/** Whether the run is so new that missing agents are no problem, unless they report one. */
+export const isStarting = ({ state, absent, definedAt }, now) =>
+  state === 'waiting' && absent.length === 0 && now < Date.parse(definedAt) + START_MILLIS;
+
 // The first screen
 
 function hero(live, status, run, moment, redraw) {
@@ -234,7 +240,7 @@ function troubles(live, status, { waiting }) {
   return html`
     <ul class="trouble">
       ${isWaiting ? html`<li class=${live.now() > waiting.deadlineAt || standsStill(status, live.now()) ? '' : 'waiting'}>${waitingText(waiting, live.now())}</li>` : nothing}
-      ${missing.map(([name, why]) => html`<li><strong>${name}</strong> ${why}</li>`)}
+      ${missing.map(([name, why]) => html`<li class=${isStarting(status, live.now()) ? 'waiting' : ''}><strong>${name}</strong> ${why}</li>`)}
       ${slow.map(([name, how]) => html`<li class="waiting"><strong>${name}</strong> ${how}</li>`)}
       ${more > 0 ? html`<li>${more} more</li>` : nothing}
     </ul>

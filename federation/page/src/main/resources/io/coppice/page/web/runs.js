@@ -4,7 +4,7 @@ import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { repeat } from './lib/lit/directives/repeat.js';
 import { MAX_RUNS } from './compare.js';
 import { choose, route } from './route.js';
-import { standsStill, waitingText } from './run.js';
+import { isStarting, standsStill, waitingText } from './run.js';
 import { seriesView } from './series.js';
 import { ago, clock, count, roughly, scoreText } from './text.js';
 
@@ -45,7 +45,7 @@ function title(runs, live) {
 
 /** Problems that need attention. */
 function needs(run, now) {
-  if (!['running', 'waiting'].includes(run.state)) return [];
+  if (!['running', 'waiting'].includes(run.state) || isStarting(run, now)) return [];
   const found = Object.entries(run.missing).map(([name, why]) => `${name} ${why}`);
   const { open } = run;
   if (open && now > open.deadlineAt) {
