@@ -209,7 +209,8 @@ class LargeRunTest {
     assertThat(cluster.failures()).isEqualTo(failures);
     assertThat(cluster.command("run status large-namesake --agent agent-0").out())
         .contains(PublicKeys.fingerprint(cluster.keys("agent-0").getPublic()))
-        .contains("It has contributed to 1 round", "Rejected as BAD_SIGNATURE", "id is taken");
+        .contains(
+            "It has contributed to 1 round", "not signed with the agent's key", "id is taken");
   }
 
   @Test

@@ -301,9 +301,8 @@ public final class Federation implements AutoCloseable {
 
   private static String sentence(UpdateRejected first) {
     return String.format(
-        "Round %d cannot close: every update was rejected as %s: %s%s",
+        "Round %d cannot close: every update was rejected. %s%s",
         first.getRound(),
-        first.getReason(),
         first.getDetail(),
         first.getReason() == RejectReason.NON_FINITE ? " A lower --learning-rate may help." : "");
   }

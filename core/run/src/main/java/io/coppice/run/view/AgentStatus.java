@@ -83,8 +83,7 @@ public final class AgentStatus {
       String updates = count(rejections.get(last.getReason()), "update");
       String detail = PlainText.line(last.getDetail());
       lines.add(
-          "Rejected as %s: %s, last in %s. %s"
-              .formatted(last.getReason(), updates, Figures.round(last.getRound()), detail));
+          "Rejected %s, last in %s. %s".formatted(updates, Figures.round(last.getRound()), detail));
     }
     if (newest.containsKey(RejectReason.BAD_SIGNATURE)) {
       lines.add(
