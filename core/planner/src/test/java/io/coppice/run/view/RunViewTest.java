@@ -34,6 +34,7 @@ import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
@@ -43,15 +44,18 @@ import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -111,6 +115,37 @@ class RunViewTest {
     assertThat(RunStatus.of(view).missing()).isEmpty();
     assertThat(RunStatus.of(view).toString())
         .contains("waits for the pruning service's first mask");
+  }
+
+  @Test
+  void suggestsAnEarlyStartOnlyWithEnoughPartners() {
+    List<TrustedKey> keys = new ArrayList<>();
+    for (String agent : List.of("a1", "a2", "b1", "b2", "c1", "c2")) {
+      keys.add(Definitions.trusted(agent, Definitions.anyKey()));
+      keys.getLast().setPartner(agent.substring(0, 1));
+    }
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setCreatedAt(Instant.now())
+            .setTrustedKeys(keys)
+            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0));
+    definition.getParticipation().setExpectedAgents(5);
+    definition.getParticipation().setQuorum(3);
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    Consumer<TrustedKey> join =
+        key ->
+            ledger(
+                view,
+                state,
+                new AgentAccepted(key.getAgentId(), key.getPublicKey(), 1, 1L, Instant.EPOCH));
+
+    keys.subList(0, 3).forEach(join);
+    assertThat(RunStatus.of(view).next()).isEmpty();
+    join.accept(keys.getLast());
+    assertThat(RunStatus.of(view).next()).contains("run resume");
   }
 
   @Test
