@@ -1,12 +1,14 @@
 package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
@@ -153,6 +155,19 @@ class StoredGraphTest {
     assertThat(OnnxRuntime.distance(Engine.classify(network, inputs), probabilities))
         .isLessThan(1e-5);
     assertThat(probabilities[0] + probabilities[1]).isBetween(0f, 1f);
+  }
+
+  @Test
+  void refusesTooFewPads() throws Exception {
+    ModelProto.Builder model = file("cnn_leaky_dropout").toBuilder();
+    GraphProto.Builder graph = model.getGraphBuilder();
+    graph.getNodeBuilder(0).setInput(0, "padded");
+    graph.addNode(0, node("Pad", "padded", graph.getInput(0).getName(), "pads"));
+    graph.addInitializer(integers("pads", 0, 0, 1, 1));
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> OnnxNetwork.of(model.build()))
+        .withMessageContaining("pads [0, 0, 1, 1] must be two for each axis");
   }
 
   private static NodeProto node(String type, String output, String... inputs) {
