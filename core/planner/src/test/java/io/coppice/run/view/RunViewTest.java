@@ -46,6 +46,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
 import java.time.Instant;
@@ -146,6 +147,33 @@ class RunViewTest {
     assertThat(RunStatus.of(view).next()).isEmpty();
     join.accept(keys.getLast());
     assertThat(RunStatus.of(view).next()).contains("run resume");
+  }
+
+  @Test
+  void progressNamesMissingAgentsOnlyAfterAMinute() {
+    assertThat(RunStatus.progress(waitingSince(Instant.now()))).endsWith("have joined");
+    assertThat(RunStatus.progress(waitingSince(Instant.now().minusSeconds(61))))
+        .endsWith("; a has not joined");
+  }
+
+  @Test
+  void namesAMissingPartnerOnce() {
+    TreeMap<String, ByteBuffer> agents = new TreeMap<>();
+    List.of("e", "n", "w").forEach(id -> agents.put(id, Definitions.anyKey()));
+    TrainingRun.Builder definition =
+        new Partners("east", "north", "west").makePrivate(Definitions.run("run"), agents);
+    definition.getParticipation().setExpectedAgents(3);
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    ledger(view, state, new AgentAccepted("e", agents.get("e"), 1, 1L, Instant.EPOCH));
+
+    assertThat(RunStatus.of(view).missing())
+        .containsExactly(
+            entry("east", "has not joined as a keeper"),
+            entry("north", "has not joined"),
+            entry("west", "has not joined"));
   }
 
   @Test

@@ -50,6 +50,11 @@ public record RunStatus(
     return "The run " + doing + (reasons.isEmpty() ? "" : "; " + Figures.list(reasons, 2));
   }
 
+  /** The status as a line of progress. It names nobody as missing who may still be starting. */
+  public static String progress(RunView run) {
+    return isYoung(run) ? "The run " + doing(run) : of(run).toString();
+  }
+
   public static RunStatus of(RunView run) {
     return of(run, Optional.empty());
   }
@@ -120,7 +125,10 @@ public record RunStatus(
       unjoined.forEach(agent -> missing.put(agent, "has not joined"));
       // Nobody can join before the aggregator runs.
       if (run.standing() != RunView.Standing.DEFINED) {
-        run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
+        List<String> away = run.run().partnersWithout(run.agents());
+        for (String keeper : run.missingKeepers()) {
+          missing.put(keeper, "has not joined" + (away.contains(keeper) ? "" : " as a keeper"));
+        }
       }
       run.silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
@@ -198,9 +206,7 @@ public record RunStatus(
 
   /** Whether a run waits only because its agents have had no time to join. */
   public static boolean isYoung(RunView run) {
-    return run.standing() == RunView.Standing.WAITING
-        && run.absent().isEmpty()
-        && !isOlder(run, TIME_TO_JOIN);
+    return run.newestRound().isEmpty() && run.absent().isEmpty() && !isOlder(run, TIME_TO_JOIN);
   }
 
   /** Whether a private run cannot continue without somebody who is missing or late. */

@@ -124,8 +124,7 @@ public final class PlainDisplay implements RunDisplay {
     if (System.nanoTime() - printed < patience.multipliedBy(isTraining ? 10 : 1).toNanos()) {
       return;
     }
-    RunStatus now = RunStatus.of(view);
-    showStatus(now.toString(), isHeldUp ? now.next() : "");
+    showStatus(RunStatus.progress(view), isHeldUp ? RunStatus.of(view).next() : "");
   }
 
   /** Advice comes with time, while the status stays. Then only the advice is printed. */
