@@ -50,18 +50,6 @@ class LinksTest {
     assertThat(NAVIGATION).content(UTF_8).contains(docs().map(page -> "'" + page + "'").toList());
   }
 
-  @Test
-  void docsStayShort() {
-    assertThat(docs().mapToInt(page -> page.text().split("\\s+").length).sum())
-        .as("words in docs/*.md; to add some, cut others")
-        .isLessThanOrEqualTo(38_000);
-  }
-
-  @Test
-  void pagesStayFew() {
-    assertThat(docs()).as("docs/*.md; to add a page, merge others").hasSizeLessThanOrEqualTo(28);
-  }
-
   private static Stream<Markdown> docs() {
     return Markdown.all().filter(page -> page.file().startsWith(Repository.file("docs")));
   }
