@@ -126,7 +126,8 @@ public final class ConsentPolicy {
   /**
    * Decides about a step, and returns when the new state is on the disk.
    *
-   * @throws RefusedException if the step needs the budget, and its file is unusable
+   * @throws RefusedException if the step needs the budget, and its file is damaged
+   * @throws UserError if the disk fails; a retry may succeed
    */
   public ConsentDecision decide(TrainingPlan run, RunFacts facts) {
     boolean isCharged =
@@ -197,7 +198,8 @@ public final class ConsentPolicy {
    * {@link #decideData}. The others add nothing to any sum. They are still computed, because the
    * agent's speed would otherwise tell how many there are.
    *
-   * @throws RefusedException if the budget's files are unusable
+   * @throws RefusedException if the budget's files are damaged
+   * @throws UserError if the disk fails; a retry may succeed
    */
   public Dataset withinBudgets(TrainingPlan run, Dataset data) {
     if (!run.hasDifferentialPrivacy() || !store.budget().isPerPerson(run)) {
@@ -239,7 +241,8 @@ public final class ConsentPolicy {
    *
    * @param open ids of the runs that still need the budget that they have reserved
    * @param isPerPerson whether the data have lasting identifiers
-   * @throws RefusedException if the budget's file is unusable
+   * @throws RefusedException if the budget's file is damaged
+   * @throws UserError if the disk fails; a retry may succeed
    */
   public NoiseTerms noiseTerms(Set<String> open, boolean isPerPerson) {
     PartnerHome home = home().orElseThrow();

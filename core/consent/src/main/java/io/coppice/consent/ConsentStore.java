@@ -19,6 +19,7 @@ import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -120,7 +121,8 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   }
 
   /**
-   * @throws RefusedException if the file is damaged or unreadable
+   * @throws RefusedException if the file is damaged
+   * @throws UserError if it cannot be read
    */
   PrivacyBudget budget() {
     return budgetFile.map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
@@ -130,7 +132,8 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
    * Changes the budgets of single people. Call it {@link #exclusively}.
    *
    * @param identifier its column. Each has a file of its own, because it names people differently
-   * @throws RefusedException if the file is damaged or unusable
+   * @throws RefusedException if the file is damaged
+   * @throws UserError if it cannot be read or written
    */
   <T> T changePeople(String identifier, Function<PersonBudgets, T> change) {
     String column = Digests.hex(ContentDigest.ofValues("Identifier", identifier)).substring(0, 8);
@@ -145,7 +148,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     try {
       WholeFile.writeSecret(file, text);
     } catch (IOException e) {
-      throw unusableBudget();
+      throw diskFault(e);
     }
   }
 
@@ -158,8 +161,13 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
           "%s is damaged, so nobody knows what is spent; repair the line '%s'.",
           file,
           e.getMessage());
+    } catch (CharacterCodingException e) {
+      throw new RefusedException(
+          AbsenceReason.BUDGET,
+          "%s is damaged, so nobody knows what is spent; restore it from your newest backup.",
+          file);
     } catch (IOException e) {
-      throw unusableBudget();
+      throw diskFault(e);
     }
   }
 
@@ -205,15 +213,17 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
           FileLock _ = channel.lock()) {
         return action.get();
       } catch (IOException e) {
-        throw unusableBudget();
+        throw diskFault(e);
       }
     }
   }
 
-  private RefusedException unusableBudget() {
-    return new RefusedException(
-        AbsenceReason.BUDGET,
-        "The privacy budget in %s cannot be read or written.",
-        budgetFile.orElseThrow());
+  /** Not a refusal, so that the agent retries, and resumes when the disk works again. */
+  private UserError diskFault(IOException cause) {
+    return UserError.failed(
+        cause,
+        "The privacy budget in %s cannot be read or written (%s). No update is sent until that works again.",
+        budgetFile.orElseThrow(),
+        cause.getMessage());
   }
 }

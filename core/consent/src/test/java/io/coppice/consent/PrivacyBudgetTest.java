@@ -3,6 +3,8 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.user.UserError;
+import io.coppice.protocol.RefusedException;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.testing.Definitions;
@@ -149,10 +151,25 @@ class PrivacyBudgetTest {
     for (String line : new String[] {"r d k -0.1 5", "r d k NaN 5", "r d k 0.1"}) {
       Files.writeString(directory.resolve("budget.txt"), line);
       assertThatThrownBy(() -> budget("none").reserve(run("r", 1), "r"))
+          .isInstanceOf(RefusedException.class)
           .hasMessageContaining("is damaged");
     }
-    Agent nowhere = new Agent("8", directory.resolve("gone/budget.txt"));
-    assertThatThrownBy(() -> nowhere.spend(run("r", 1), keepers(1), 0))
+    Files.write(directory.resolve("budget.txt"), new byte[] {-1, -2});
+    assertThatThrownBy(() -> budget("none").reserve(run("r", 1), "r"))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining("is damaged");
+  }
+
+  @Test
+  void aFailingDiskHoldsTheUpdateBackButIsNoRefusal() throws IOException {
+    Path filler = Files.createDirectories(directory.resolve("budget.txt.part/filler"));
+    Agent agent = budget("8");
+    assertThatThrownBy(() -> agent.spend(run("r", 1), keepers(1), 0))
+        .isInstanceOf(UserError.class)
         .hasMessageContaining("cannot be read or written");
+
+    Files.delete(filler);
+    agent.spend(run("r", 1), keepers(1), 0);
+    assertThat(directory.resolve("budget.txt")).content().contains("\nr ");
   }
 }

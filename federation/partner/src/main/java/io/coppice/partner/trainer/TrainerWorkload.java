@@ -22,6 +22,7 @@ import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -117,6 +118,9 @@ public final class TrainerWorkload implements Workload {
     } catch (RefusedException e) {
       throw e;
     } catch (RuntimeException e) {
+      if (e instanceof UserError && e.getCause() instanceof IOException) {
+        throw e; // the partner's disk has failed, not the trainer, so the agent retries
+      }
       LOG.error("the trainer has failed", e);
       throw new RefusedException(
           AbsenceReason.DATA, "You no longer train in run %s. %s", run.id(), UserError.sentence(e));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
 import io.coppice.run.ImportedNetwork;
@@ -200,6 +201,23 @@ class TrainerWorkTest {
       assertThat(work(noisyRun(), trainer, 0)).containsOnly(0);
       assertThat(said).singleElement().asString().contains("added nothing to round 1");
     }
+  }
+
+  @Test
+  void aFullDiskIsNotBlamedOnTheTrainer() throws IOException {
+    Files.createDirectories(directory.resolve("samples-python.part/filler"));
+    Trainer storingItsCohort =
+        new Steady() {
+          @Override
+          public void prepare(TrainingRun run) {
+            used(0, 100);
+          }
+        };
+    TrainerWorkload workload = new TrainerWorkload(storingItsCohort, home(), _ -> {});
+
+    assertThatThrownBy(() -> workload.arrange(TrainingPlan.of(open, 0)))
+        .as("a refusal would not be retried")
+        .isInstanceOf(UserError.class);
   }
 
   private long[] used(int from, int to) {
