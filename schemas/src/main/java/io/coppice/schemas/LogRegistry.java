@@ -18,7 +18,6 @@ final class LogRegistry implements SchemaRegistry {
   /** Anybody can write records with invented ids, and each would make us read the list again. */
   private static final Duration BETWEEN_READS = Duration.ofSeconds(1);
 
-  private final ClusterConfig cluster;
   private final ConfluentSchemaRegistry registry;
   private final SchemaTopic topic;
 
@@ -27,7 +26,6 @@ final class LogRegistry implements SchemaRegistry {
   private boolean mayWrite;
 
   LogRegistry(ClusterConfig cluster) {
-    this.cluster = cluster;
     this.registry =
         new ConfluentSchemaRegistry(
             cluster.registryUrl(), cluster.registryProperties(), cluster.topicPrefix());
@@ -58,7 +56,7 @@ final class LogRegistry implements SchemaRegistry {
       topic.ledgerId().ifPresent(id -> checkRegistered(registration(Topic.ROUNDS, id)));
     }
     List<Topic> all = Arrays.asList(Topic.values());
-    if (all.stream().anyMatch(kind -> listedId(subject(kind), kind.schema()).isEmpty())) {
+    if (all.stream().anyMatch(kind -> listedId(topic.subject(kind), kind.schema()).isEmpty())) {
       topic.append(all.stream().map(this::register).toList());
       readList();
       listed.forEach(this::checkRegistered); // a writer with another registry may have been first
@@ -71,15 +69,11 @@ final class LogRegistry implements SchemaRegistry {
   }
 
   private Registration register(Topic one) {
-    return registration(one, registry.idOf(subject(one), one.schema()));
+    return registration(one, registry.idOf(topic.subject(one), one.schema()));
   }
 
   private Registration registration(Topic one, int id) {
-    return new Registration(subject(one), id, ConfluentSchemaRegistry.portable(one.schema()));
-  }
-
-  private String subject(Topic one) {
-    return cluster.name(one) + "-value";
+    return new Registration(topic.subject(one), id, ConfluentSchemaRegistry.portable(one.schema()));
   }
 
   private Optional<Integer> listedId(String subject, Schema schema) {

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -62,17 +63,28 @@ record SchemaTopic(ClusterConfig cluster) {
 
   /**
    * Returns the listed schemas, oldest first; none if the topic is missing. A record that
-   * contradicts an earlier one does not count, because its writer had another registry.
+   * contradicts an earlier one does not count, because its writer had another registry. Subjects of
+   * other topics than this log's are ignored.
    */
   List<Registration> read() {
     List<Registration> all = new ArrayList<>();
     for (var record : records(name(), part -> part.partition() == 0, Integer.MAX_VALUE)) {
-      List<Registration> added = decode(record.value());
+      List<Registration> added = decode(record.value()).stream().filter(this::isOfThisLog).toList();
       if (added.stream().noneMatch(entry -> all.stream().anyMatch(entry::contradicts))) {
         all.addAll(added);
       }
     }
     return all.stream().distinct().toList();
+  }
+
+  /** A mirror puts its source's name before each topic, but copies the list unchanged. */
+  private boolean isOfThisLog(Registration entry) {
+    return Stream.of(Topic.values())
+        .map(this::subject)
+        .anyMatch(
+            own ->
+                own.equals(entry.subject)
+                    || (entry.subject.contains(".") && own.endsWith("." + entry.subject)));
   }
 
   /** Returns nothing for a record that is not a list of valid schemas. */
@@ -146,6 +158,11 @@ record SchemaTopic(ClusterConfig cluster) {
               .formatted(name(), Failures.rootMessage(e)),
           e);
     }
+  }
+
+  /** The registry's subject for the values of one of the log's topics. */
+  String subject(Topic topic) {
+    return cluster.name(topic) + "-value";
   }
 
   private String name() {

@@ -219,6 +219,19 @@ class WrongRegistryTest {
   }
 
   @Test
+  void aForeignSubjectIsIgnoredEvenIfItClaimsOneOfOurIds() throws Exception {
+    for (String subject : List.of("orders-value", "runs-value", "other.runs-value")) {
+      write(
+          "schemas",
+          JSON.writeValueAsBytes(
+              List.of(Map.of("subject", subject, "id", 1, "schema", OTHER_SCHEMA))));
+    }
+    define(right.url(), "first");
+
+    assertThat(EventLog.of(with(right.url())).runs()).hasSize(1);
+  }
+
+  @Test
   void inventedIdsHaltNothing() throws Exception {
     for (String topic : List.of("schemas", "runs", "rounds")) {
       write(topic, framed(777));
