@@ -69,7 +69,48 @@ class TopicRowsTest {
     send("{'id':2}", insert("'lab':null"));
 
     assertThat(table()).containsExactly("{'lab.crp':3,'id':1}", "{'lab':null,'id':2}");
-    assertThat(rows.warnings()).singleElement().asString().endsWith("left out: hiv.");
+    assertThat(rows.warnings()).singleElement().asString().contains("left out: hiv (1 value).");
+  }
+
+  @Test
+  void aRenamedColumnCountsTheValuesOfLivingRows() {
+    for (int id = 0; id < 5; id++) {
+      send("{'id':" + id + "}", insert(id == 0 ? "'age':null" : "'age':50"));
+    }
+    send("{'id':1}", DELETE);
+    send("{'id':2}", insert("'years':50"));
+
+    assertThat(rows.warnings()).singleElement().asString().contains("age (2 values)", "renamed");
+  }
+
+  @Test
+  void aStrayKeyCountsUntilItIsDeleted() {
+    send("{'id':1}", "{'x':1}");
+    send("test", "{'hello':1}");
+    assertThatThrownBy(this::table).hasMessageContainingAll("offset 1", "tombstone");
+
+    send("test", null);
+    send("test", null);
+    assertThat(table()).containsExactly("{'x':1,'id':1}");
+    assertThat(rows.mayHaveErased(Map.of("id", 1))).isFalse();
+
+    send("1", null);
+    assertThatThrownBy(this::table).hasMessageContaining("erased rows would stay");
+    assertThat(rows.mayHaveErased(Map.of("id", 1))).isTrue();
+  }
+
+  @Test
+  void aRowThatIsRewrittenAndErasedUnderAnotherKeyIsNoStray() {
+    Map<String, String> rewrites =
+        Map.of("{'tenant':1,'id':1}", "{'x':2}", "{'uuid':'f3'}", "{'op':'u','after':{'x':2}}");
+    rewrites.forEach(
+        (key, value) -> {
+          rows = open(Rows.latest, 1);
+          send("{'id':1}", insert("'x':1"));
+          send(key, value);
+          send(key, null);
+          assertThatThrownBy(this::table).hasMessageContaining("erased rows would stay");
+        });
   }
 
   @Test

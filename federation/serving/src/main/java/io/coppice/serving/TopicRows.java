@@ -3,6 +3,8 @@ package io.coppice.serving;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
+import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Notes;
@@ -15,7 +17,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,6 +55,21 @@ final class TopicRows {
   /** The columns of the table at a time, in milliseconds since the epoch. */
   private record Header(long millis, Set<String> columns) {}
 
+  /** The keys that have the same fields. */
+  private static final class KeyKind {
+    /** Where the first of them is, for messages. */
+    final String place;
+
+    int rows;
+
+    /** Whether one of them has updated or deleted a row that may have another kind of key. */
+    boolean mayChangeOtherRows;
+
+    KeyKind(String place) {
+      this.place = place;
+    }
+  }
+
   private final String topic;
   private final Rows mode;
   private final int partitions;
@@ -63,8 +80,8 @@ final class TopicRows {
 
   private final List<Entry> events = new ArrayList<>();
 
-  /** The titles of the keys' fields, oldest first. They change with a table's primary key. */
-  private final Set<Set<String>> keyTitles = new LinkedHashSet<>();
+  /** By the titles of the keys' fields, oldest first. They change with a table's primary key. */
+  private final Map<Set<String>, KeyKind> keyKinds = new LinkedHashMap<>();
 
   /** By partition, the last record that lists all columns. */
   private final Map<Integer, Header> headers = new HashMap<>();
@@ -120,7 +137,7 @@ final class TopicRows {
     } else if (mode == Rows.all && !entry.deletes) {
       events.add(entry);
     } else if (!key.isEmpty()) {
-      put(record, key, entry);
+      put(record, key, entry, change);
     } else if (change == Change.INSERT) {
       withoutKey++;
       noteFault(record, "has no key");
@@ -133,24 +150,57 @@ final class TopicRows {
     }
   }
 
-  private void put(ConsumerRecord<?, ?> record, Map<String, Object> key, Entry entry) {
+  private void put(
+      ConsumerRecord<?, ?> record, Map<String, Object> key, Entry entry, Change change) {
     Entry earlier = byKey.put(texts(key), entry);
-    if (!entry.isBroken()) {
-      keyTitles.add(titles(key));
-    }
+    KeyKind kind = keyKinds.computeIfAbsent(titles(key), _ -> new KeyKind(place(record)));
+    kind.rows += rowsIn(entry) - rowsIn(earlier);
+    kind.mayChangeOtherRows |=
+        (earlier == null && change != Change.INSERT) || (entry.deletes && containsKeyOfRow(key));
     if (mode == Rows.all) {
       refuse(record, "deletes a row, so --rows all would train on it; use --rows latest");
-    } else if (keyTitles.size() > 1) {
-      refuse(
-          record,
-          "has the key %s, but others have %s, so erased rows would stay; %s"
-              .formatted(titles(key), keyTitles.iterator().next(), NEW_TOPIC));
     } else if (earlier != null && earlier.partition != entry.partition) {
       refuse(
           record,
           "has a key that is also in partition %d, so --rows latest cannot tell which is later; %s"
               .formatted(earlier.partition, NEW_TOPIC));
     }
+  }
+
+  private static int rowsIn(@Nullable Entry entry) {
+    return entry == null || entry.json == null ? 0 : 1;
+  }
+
+  /** Whether some fields of a key are the whole key of a row, as after a primary key has grown. */
+  private boolean containsKeyOfRow(Map<String, Object> key) {
+    for (Set<String> titles : keyKinds.keySet()) {
+      Map<String, String> part = new HashMap<>(texts(key));
+      if (part.keySet().retainAll(titles) && rowsIn(byKey.get(part)) > 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Refuses several kinds of keys. A key that was written and deleted again does not count. */
+  private Optional<UserError> mixedKeys() {
+    List<Set<String>> inUse =
+        keyKinds.entrySet().stream()
+            .filter(kind -> kind.getValue().rows > 0 || kind.getValue().mayChangeOtherRows)
+            .map(Map.Entry::getKey)
+            .toList();
+    if (inUse.size() < 2) {
+      return Optional.empty();
+    }
+    KeyKind later = keyKinds.get(inUse.get(1));
+    return Optional.of(
+        UserError.badInput(
+            "%s has the key %s, but others have %s, so erased rows would stay; %s%s.",
+            later.place,
+            inUse.get(1),
+            inUse.getFirst(),
+            later.mayChangeOtherRows ? "" : "send a tombstone for each stray key, or ",
+            NEW_TOPIC));
   }
 
   /** Connect's StringConverter hides a key's fields in a text such as {@code Struct{id=7}}. */
@@ -173,7 +223,7 @@ final class TopicRows {
     }
     byKey.clear();
     events.clear();
-    keyTitles.clear();
+    keyKinds.clear();
     listedColumns.clear();
     refusal = Optional.empty();
     firstFault = Optional.empty();
@@ -247,6 +297,17 @@ final class TopicRows {
     return listedColumns.stream().filter(column -> !newest.contains(column)).toList();
   }
 
+  /** Names a dropped column with the number of its values, such as {@code age (120 values)}. */
+  private String withLostValues(String dropped) {
+    long values =
+        entries()
+            .filter(entry -> entry.json != null)
+            .flatMap(entry -> TextRecords.json(entry.json).entrySet().stream())
+            .filter(cell -> cell.getValue() != null && column(cell.getKey()).equals(dropped))
+            .count();
+    return "%s (%s)".formatted(dropped, Figures.count(values, "value"));
+  }
+
   private static byte[] without(List<String> columns, byte[] json) {
     Map<String, Object> row = TextRecords.json(json);
     row.keySet().removeIf(title -> columns.contains(column(title)));
@@ -283,9 +344,7 @@ final class TopicRows {
    * @throws UserError if the records are no table
    */
   List<byte[]> table() {
-    if (refusal.isPresent()) {
-      throw refusal.get();
-    }
+    Failures.throwIf(refusal.or(this::mixedKeys), error -> error);
     if (hasKeylessTombstone && byKey.isEmpty()) {
       throw UserError.badInput("%s deletes rows, but has no keys; %s.", topic, WITH_KEYS);
     }
@@ -327,9 +386,10 @@ final class TopicRows {
     warnings.warnIf(
         !droppedColumns().isEmpty(),
         "dropped-columns",
-        "The newest record of %s lacks these columns, so they are left out: %s.",
+        "The newest record of %s lacks these columns, so they are left out: %s. If one was renamed, %s to keep its values.",
         topic,
-        String.join(", ", droppedColumns()));
+        droppedColumns().stream().map(this::withLostValues).collect(Collectors.joining(", ")),
+        NEW_TOPIC);
     warnings.warnIf(
         !markers.isEmpty(),
         "deleted-rows",
@@ -347,12 +407,12 @@ final class TopicRows {
   boolean mayHaveErased(Map<String, Object> row) {
     boolean isDeleted = false;
     for (Set<String> titles :
-        row.containsKey(ChangeLog.KEY) ? Set.of(Set.of(ChangeLog.KEY)) : keyTitles) {
+        row.containsKey(ChangeLog.KEY) ? Set.of(Set.of(ChangeLog.KEY)) : keyKinds.keySet()) {
       Map<String, Object> key = new HashMap<>();
       titles.forEach(title -> key.put(title, row.getOrDefault(besideValue(title), row.get(title))));
       Map<String, String> cells = texts(key);
       isDeleted |= !cells.isEmpty() && byKey.containsKey(cells) && byKey.get(cells).deletes;
     }
-    return isTruncated || refusal.isPresent() || isDeleted;
+    return isTruncated || refusal.or(this::mixedKeys).isPresent() || isDeleted;
   }
 }
