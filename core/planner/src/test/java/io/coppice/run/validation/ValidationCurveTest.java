@@ -82,6 +82,18 @@ class ValidationCurveTest {
   }
 
   @Test
+  void aScoreThatIsMostlyNoiseIsReplacedByTheReason() {
+    curve = new ValidationCurve(table("algorithm=dpsgd-table", "privacy.epsilon=3.5"));
+    curve.take(new RoundValidated(44, 1.05, 1.5, 1.0, Validity.VALID));
+    assertThat(curve.newest()).isEmpty();
+    assertThat(curve.whyUnscored().orElseThrow()).contains("under this noise");
+
+    curve.prove(List.of(new RoundValidated(44, 0.6, 0.05, 1.0, Validity.VALID)));
+    assertThat(curve.newest().map(curve::text)).contains("validation error 0.600 ± 0.100");
+    assertThat(curve.whyUnscored()).isEmpty();
+  }
+
+  @Test
   void provenScoresReplaceReportedOnes() {
     validate(ValidationCurveTest::falling, same -> same);
     curve.prove(List.of(new RoundValidated(48, 1.5, 0.1, 1.0, Validity.VALID)));
@@ -105,7 +117,7 @@ class ValidationCurveTest {
   @Test
   void aSmallPartnerLeavesNoScore() {
     validate(round -> 0.01 * round, _ -> ValidationSums.abstention(random));
-    assertThat(curve.abstention().orElseThrow()).contains("too few people");
+    assertThat(curve.whyUnscored().orElseThrow()).contains("too few people");
     assertThat(curve.bestRound(49)).isEmpty();
   }
 

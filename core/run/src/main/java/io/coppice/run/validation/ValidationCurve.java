@@ -16,7 +16,7 @@ import java.util.TreeMap;
 
 /**
  * The validation scores of a run. It has one for each round without noise, and one at the end with
- * noise. Used by one thread.
+ * noise. A score that is mostly noise is dropped. Used by one thread.
  */
 public final class ValidationCurve {
 
@@ -34,6 +34,7 @@ public final class ValidationCurve {
 
   private int newestRound = Integer.MIN_VALUE;
   private boolean isProven;
+  private boolean isMostlyNoise;
 
   public ValidationCurve(TrainingPlan run) {
     this.run = run;
@@ -55,6 +56,7 @@ public final class ValidationCurve {
   public void prove(List<RoundValidated> proven) {
     if (run.holdsOut() && !proven.isEmpty()) {
       isProven = true;
+      isMostlyNoise = false;
       scores.clear();
       validities.clear();
       proven.forEach(this::add);
@@ -70,10 +72,13 @@ public final class ValidationCurve {
     validities.add(event.getValidity());
     if (event.getValidity() == Validity.VALID
         && Double.isFinite(event.getError() + event.getStandardError() + event.getGuessError())) {
-      scores.put(
-          round,
+      ValidationScore score =
           new ValidationScore(
-              round, event.getError(), event.getStandardError(), event.getGuessError()));
+              round, event.getError(), event.getStandardError(), event.getGuessError());
+      isMostlyNoise = run.hasDifferentialPrivacy() && !score.isConclusive();
+      if (!isMostlyNoise) {
+        scores.put(round, score);
+      }
     }
   }
 
@@ -147,8 +152,12 @@ public final class ValidationCurve {
         .min(Comparator.comparingDouble(ValidationScore::error));
   }
 
-  /** Why rounds lack a score, as a sentence; empty unless a partner has abstained. */
-  public Optional<String> abstention() {
+  /** Why scores are missing, as a sentence: a partner has abstained, or the noise is too large. */
+  public Optional<String> whyUnscored() {
+    if (isMostlyNoise) {
+      return Optional.of(
+          "The partners hold out too few people for a validation score under this noise.");
+    }
     return unless(
         !has(Validity.TOO_FEW),
         "A partner has too few people to set 50 aside, so the model is not validated.");

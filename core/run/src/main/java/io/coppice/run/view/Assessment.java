@@ -168,15 +168,24 @@ public record Assessment(Level level, String text) {
   private static Optional<Assessment> ofNoisyValidation(RunView run, boolean isTested) {
     Optional<ValidationScore> score = run.validation().newest();
     return score
-        .filter(ValidationScore::isConclusive)
         .flatMap(found -> regression(run, found.forComparison()))
         .or(() -> uncalibrated(run))
         .or(
             () ->
                 score
                     // Nothing proves a test score, so it cannot excuse a clearly bad validation.
-                    .filter(found -> !isTested || (found.isConclusive() && found.isClearlyAbove(1)))
-                    .map(found -> ofNoisyScore(run.validation(), found)));
+                    .filter(found -> !isTested || found.isClearlyAbove(1))
+                    .map(found -> ofNoisyScore(run.validation(), found)))
+        .or(
+            () ->
+                run.validation()
+                    .whyUnscored()
+                    .filter(_ -> !isTested)
+                    .map(
+                        why ->
+                            new Assessment(
+                                Level.UNTESTED,
+                                "The model was not tested, so it may be useless. " + why)));
   }
 
   private static Optional<Assessment> uncalibrated(RunView run) {
@@ -194,12 +203,7 @@ public record Assessment(Level level, String text) {
             "The model is from before the last rounds, which correct its bias, so it may predict far too low amounts."));
   }
 
-  static Assessment ofNoisyScore(ValidationCurve curve, ValidationScore score) {
-    if (!score.isConclusive()) {
-      return new Assessment(
-          Level.UNTESTED,
-          "The model was not tested, so it may be useless. The partners hold out too few people for a score under this noise.");
-    }
+  private static Assessment ofNoisyScore(ValidationCurve curve, ValidationScore score) {
     if (score.isClearlyAbove(1)) {
       return againstGuessing(curve, score);
     }

@@ -42,7 +42,7 @@ public record StatusLine(String label, String text) {
       lines.add(new StatusLine("mask", text(run.mask().get())));
     }
     ValidationCurve curve = run.validation();
-    curve.abstention().ifPresent(why -> lines.add(new StatusLine("validated", why)));
+    curve.whyUnscored().ifPresent(why -> lines.add(new StatusLine("validated", why)));
     curve
         .newest()
         .map(

@@ -30,7 +30,7 @@ public final class PlainDisplay implements RunDisplay {
   private final Duration patience;
   private long printed = System.nanoTime();
   private boolean printedStart;
-  private boolean printedAbstention;
+  private boolean printedWhyUnscored;
   private int printedRound = -1;
   private int printedChanges = -1;
   private String printedStatus = "";
@@ -62,9 +62,9 @@ public final class PlainDisplay implements RunDisplay {
 
       printedRound = r;
     }
-    if (!printedAbstention && view.validation().abstention().isPresent()) {
-      printedAbstention = true;
-      say("%s", view.validation().abstention().get());
+    if (!printedWhyUnscored && view.validation().whyUnscored().isPresent()) {
+      printedWhyUnscored = true;
+      say("%s", view.validation().whyUnscored().get());
     }
     showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
