@@ -5,6 +5,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
@@ -57,6 +58,9 @@ public final class LocalDataSource implements PartnerData {
   private static final long NO_STAMP = 0;
 
   private static final String NOT_READ = "Your data have not been read yet.";
+
+  private static final String ONE_PERSON_PER_ROW =
+      "Each row counts as one person, so a person with several rows is protected less. To group them, use a table with a column that identifies people.";
 
   /** Guards the stamps. */
   private final Object reading = new Object();
@@ -215,8 +219,11 @@ public final class LocalDataSource implements PartnerData {
     }
     Dataset chosen = new DifferencingGuard(home, data).choose(usable);
     String columns =
-        data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column");
+        data.kind().hasColumnNames() ? " with " + Figures.count(data.channels(), "column") : "";
     say.info(path + ": " + Figures.count(data.size(), "sample") + columns);
+    if (data.kind() == DataKind.UNNAMED_ROWS) {
+      say.info(ONE_PERSON_PER_ROW);
+    }
     Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
@@ -238,7 +245,9 @@ public final class LocalDataSource implements PartnerData {
           chosen.size(),
           all.size(),
           MIN,
-          all.height() > 1 ? " (five per class, if only the last layer is trained)" : "");
+          all.kind() == DataKind.IMAGES
+              ? " (five per class, if only the last layer is trained)"
+              : "");
     }
   }
 
@@ -323,7 +332,9 @@ public final class LocalDataSource implements PartnerData {
         }
       }
       stampRead = NO_STAMP;
-      fail(path + " is still changing.");
+      fail(
+          path
+              + " is still changing. If it grows all the time, join with a copy instead, and let a cron job replace that copy.");
       return false;
     } catch (RuntimeException | OutOfMemoryError e) {
       isOutage = isOutage(e);
@@ -564,7 +575,8 @@ public final class LocalDataSource implements PartnerData {
 
   private synchronized Dataset describe(TrainingPlan run, Dataset data, Dataset fitted) {
     if (!run.preparesNoiselessTraining()) {
-      about(run).info(fitted.aboutRecords());
+      about(run)
+          .info(data.kind() == DataKind.UNNAMED_ROWS ? ONE_PERSON_PER_ROW : fitted.aboutRecords());
     }
     news(data, fitted).forEach(about(run));
     return fitted;

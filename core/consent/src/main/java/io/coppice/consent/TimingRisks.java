@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.engine.nn.Architecture;
@@ -80,7 +81,7 @@ final class TimingRisks {
   private static boolean hasUsualNetwork(TrainingPlan run) {
     String network = run.definition().getArchitecture().getNetwork();
     return NETWORKS_FOR_ROWS.contains(network)
-        || (!run.readsRows() && OTHER_NETWORKS.contains(network));
+        || (run.dataKind() != DataKind.TABLE && OTHER_NETWORKS.contains(network));
   }
 
   private static boolean isUsual(Feature column) {

@@ -9,6 +9,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.planner.Facts;
 import io.coppice.planner.RunPlanner;
+import io.coppice.run.AgentData;
 import io.coppice.run.TrainingPlan;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -226,5 +228,18 @@ class LocalDataSourceTest {
     exportMachines("patient", 12);
     clinic.options("people: none");
     assertThatThrownBy(this::start).hasMessageContaining("but patient identifies people");
+  }
+
+  @Test
+  void theOwnerOfAGrowingFileIsToldToJoinWithACopy() {
+    Dataset rows = clinic.data().newest();
+    Supplier<AgentData> readWhileItGrows =
+        () -> {
+          home.write("growing.csv", String.join("\n", home.lines("growing.csv")) + "\nanother row");
+          return AgentData.of(rows);
+        };
+    new LocalDataSource(home, home.file("growing.csv"), readWhileItGrows, said::add).readNow();
+
+    assertThat(said).singleElement().asString().contains("still changing", "join with a copy");
   }
 }

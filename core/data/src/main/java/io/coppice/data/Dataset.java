@@ -154,6 +154,11 @@ public final class Dataset {
     return shape.classes();
   }
 
+  /** Whether these are rows, windows, signals or images. Preprocessing drops column names. */
+  public DataKind kind() {
+    return DataKind.of(height(), width(), !features().isEmpty());
+  }
+
   public Shape shape() {
     return shape;
   }
@@ -490,7 +495,7 @@ public final class Dataset {
    * signals with one channel after the other.
    */
   public Dataset shaped(io.coppice.engine.nn.Shape input, ImageFit fit) {
-    if (!features().isEmpty() && input.height() > 1) {
+    if (kind().hasColumnNames() && input.height() > 1) {
       throw new DataFormatException(
           "The run takes images, and these data are a table; name the folder with the images.");
     }
@@ -724,7 +729,7 @@ public final class Dataset {
     return String.format(
         "%d %s of %d x %d x %d%s",
         size(),
-        height() > 1 ? "images" : "samples",
+        kind().noun(),
         channels(),
         height(),
         width(),

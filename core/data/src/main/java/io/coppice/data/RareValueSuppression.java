@@ -101,7 +101,7 @@ public final class RareValueSuppression {
   }
 
   static Dataset clipOutliers(Dataset data, UnaryOperator<Bounds> limits) {
-    return data.height() > 1 || data.size() < RareValueSuppression.MIN_COUNTED
+    return data.kind() == DataKind.IMAGES || data.size() < RareValueSuppression.MIN_COUNTED
         ? data
         : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");
   }

@@ -12,6 +12,7 @@ import static io.coppice.run.settings.Settings.NETWORK;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
@@ -149,7 +150,7 @@ public final class DataDefaults {
 
   /** Windows get no ramps, because they would multiply them. */
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
-    if (data.height() > 1
+    if (data.kind() == DataKind.IMAGES
         && data.samples().areImages()
         && NetworkFile.expectsBytes(draft.given())) {
       return proposed.scaledBy(PixelScaling.bytes(data.channels()));
@@ -259,7 +260,7 @@ public final class DataDefaults {
    * @throws UserError with the option that names the data
    */
   public static void checkCanPublish(String option, Dataset data) {
-    if (data.height() > 1) {
+    if (data.kind() == DataKind.IMAGES) {
       return;
     }
     if (data.size() < MIN_PUBLISHED) {

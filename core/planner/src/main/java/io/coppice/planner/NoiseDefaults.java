@@ -16,6 +16,7 @@ import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.data.statistics.TableHistograms;
@@ -80,7 +81,7 @@ public final class NoiseDefaults {
 
   /** Whether a run with noise can afford histograms of a table. */
   static boolean allowHistograms(RunDraft draft, Dataset table) {
-    return table.width() == 1 && epsilonOfHistograms(draft) >= MIN_EPSILON;
+    return table.kind() == DataKind.TABLE && epsilonOfHistograms(draft) >= MIN_EPSILON;
   }
 
   private static double epsilonOfHistograms(RunDraft draft) {
@@ -129,7 +130,7 @@ public final class NoiseDefaults {
     }
     int rounds = run.definition().getRounds();
     int most = TableDpSgd.maxMeasuringRounds(run);
-    if (mayValidate) {
+    if (mayValidate && run.dataKind().hasColumnNames()) {
       draft.choose(
           VALIDATION_ROUNDS,
           Math.min(most, Math.ceilDiv(rounds, 10)),
@@ -169,7 +170,7 @@ public final class NoiseDefaults {
             && ImportedNetwork.isBuiltIn(run)
             && SMALL.contains(run.getArchitecture().getNetwork())
             && run.getLoss() != Loss.BCE_WITH_LOGITS
-            && !earlier.dataSpec().columns().isEmpty()
+            && earlier.dataKind().hasColumnNames()
             && suit(draft);
 
     if (isTable || (wasTable && earlier.continuesFrom().isEmpty())) { // later runs inherit these

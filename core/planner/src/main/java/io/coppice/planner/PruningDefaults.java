@@ -11,6 +11,7 @@ import static io.coppice.run.settings.Settings.SHARE;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.data.DataKind;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.protocol.LogTensors;
@@ -134,7 +135,7 @@ final class PruningDefaults {
       return none("the network fits the budget");
     }
     Choice<?> policy = new Choice<>(POLICY, UnitPruning.NAME, "the network exceeds the budget");
-    return run.getModel() == null && isCutAtOnce(TrainingPlan.architecture(run))
+    return run.getModel() == null && isCutAtOnce(run, TrainingPlan.architecture(run))
         ? List.of(policy, AT_ONCE)
         : List.of(policy);
   }
@@ -150,8 +151,8 @@ final class PruningDefaults {
   }
 
   private static List<Choice<?>> cut(TrainingRun run, Architecture network) {
-    boolean isTable = network.height() == 1;
-    if (isTable && network.classes() > MANY_CLASSES) {
+    boolean areImages = TrainingPlan.dataKind(run) == DataKind.IMAGES;
+    if (!areImages && network.classes() > MANY_CLASSES) {
       return none("a table with over " + MANY_CLASSES + " classes needs all neurons");
     }
     boolean hasNoise = RunDefinition.hasDifferentialPrivacy(run);
@@ -169,19 +170,23 @@ final class PruningDefaults {
     }
 
     Choice<?> cost =
-        hasNoise ? new Choice<>(SHARE, 0.5, "the network is small already") : cost(network);
-    return isCutAtOnce(network) ? List.of(policy, cost, AT_ONCE) : List.of(policy, cost);
+        hasNoise
+            ? new Choice<>(SHARE, 0.5, "the network is small already")
+            : cost(network, areImages);
+    return isCutAtOnce(run, network) ? List.of(policy, cost, AT_ONCE) : List.of(policy, cost);
   }
 
-  private static boolean isCutAtOnce(Architecture network) {
-    return network.height() == 1 ? network.classes() <= FEW_CLASSES : isLarge(network);
+  private static boolean isCutAtOnce(TrainingRun run, Architecture network) {
+    return TrainingPlan.dataKind(run) == DataKind.IMAGES
+        ? isLarge(network)
+        : network.classes() <= FEW_CLASSES;
   }
 
-  private static Choice<?> cost(Architecture network) {
-    if (network.height() == 1 && network.classes() > 2) {
+  private static Choice<?> cost(Architecture network, boolean areImages) {
+    if (!areImages && network.classes() > 2) {
       return new Choice<>(SHARE, 0.5, "several classes need half of the network");
     }
-    if (network.height() > 1 && (network.channels() > 1 || network.classes() > MANY_CLASSES)) {
+    if (areImages && (network.channels() > 1 || network.classes() > MANY_CLASSES)) {
       return new Choice<>(
           SHARE, isLarge(network) ? 0.5 : 0.7, "colour images and many classes need more channels");
     }

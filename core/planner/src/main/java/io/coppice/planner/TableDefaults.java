@@ -8,6 +8,7 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
@@ -51,7 +52,7 @@ final class TableDefaults {
     return draft
         .facts()
         .data()
-        .map(data -> TrainingDefaults.areRows(data.own()))
+        .map(data -> data.own().kind() == DataKind.TABLE)
         .orElseGet(() -> draft.isPrivate() && hasRamps(draft.given()));
   }
 

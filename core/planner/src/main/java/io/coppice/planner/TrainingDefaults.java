@@ -18,6 +18,7 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
 
+import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
@@ -74,7 +75,7 @@ public final class TrainingDefaults {
 
   /** Whether agents in one process get the same mix of classes: tables, and very few images. */
   public static boolean areSharedEvenly(Dataset data, int samples) {
-    return data.height() == 1 || samples < SMALL;
+    return data.kind() != DataKind.IMAGES || samples < SMALL;
   }
 
   /** Chooses how to train on a table, or on few images. */
@@ -88,7 +89,7 @@ public final class TrainingDefaults {
     }
     Dataset own = facts.data().get().own();
     int agents = draft.get(AGENTS).orElse(DEFAULT_AGENTS);
-    if (areRows(own) && NoiseDefaults.suit(draft)) {
+    if (own.kind().isOneRow() && NoiseDefaults.suit(draft)) {
       NoiseDefaults.chooseTraining(draft);
     } else if (facts.simulation().isPresent() && !draft.isPrivate()) {
       choose(draft, own, facts.simulation().get().samples(), own.size() / agents);
@@ -111,19 +112,20 @@ public final class TrainingDefaults {
     if (!exist(data, samples)) {
       return;
     }
-    boolean isTable = data.height() == 1;
+    boolean areImages = data.kind() == DataKind.IMAGES;
+    boolean isTable = data.kind() == DataKind.TABLE;
     if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.validatesEachRound()) {
       draft.choose(
           NETWORK,
-          network(areRows(data), data.channels(), data.height(), data.width()),
-          isTable
+          network(isTable, data.channels(), data.height(), data.width()),
+          !areImages
               ? "the data are a table"
               : fitsLenet(data) ? "these are images" : "the images are too small for others");
     }
     draft.choose(
         ROUNDS,
         samples < SMALL ? SHORT_RUN : DEFAULT_ROUNDS,
-        !isTable ? "few images" : samples < SMALL ? "a small table" : "a table");
+        areImages ? "few images" : samples < SMALL ? "a small table" : "a table");
     draft.choose(INITIAL_PRUNING, false, "the network is small");
     if (draft.validatesEachRound() && samples < SMALL) {
       draft.choose(WIDTH, 32, "the sums of a wider network show more of a small table");
@@ -139,10 +141,10 @@ public final class TrainingDefaults {
     // samples.
     boolean learnsSlowly =
         data.target().isPresent() || data.classes() > PruningDefaults.MANY_CLASSES;
-    int epochs = areRows(data) && learnsSlowly ? 2 : 1;
+    int epochs = isTable && learnsSlowly ? 2 : 1;
     String size = String.format("%,d samples per agent", ofAgent);
     chooseSteps(draft, batch, ofAgent, epochs, size);
-    if (areRows(data) && !DataDefaults.hasOtherNetwork(draft)) {
+    if (isTable && !DataDefaults.hasOtherNetwork(draft)) {
       // Steps on a squared error are small, so the same decay per step would let the model overfit.
       int strength = draft.validatesEachRound() && data.target().isPresent() ? 3 : 1;
       double decay =
@@ -227,8 +229,8 @@ public final class TrainingDefaults {
         why);
   }
 
-  private static String network(boolean areRows, int channels, int height, int width) {
-    return areRows ? Architecture.TABULAR : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
+  private static String network(boolean isTable, int channels, int height, int width) {
+    return isTable ? Architecture.TABULAR : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
   }
 
   /**
@@ -240,8 +242,8 @@ public final class TrainingDefaults {
     LocalTraining training = definition.getTraining();
     List<Integer> input = definition.getArchitecture().getInputShape();
     String network = definition.getArchitecture().getNetwork();
-    boolean areImages = input.get(1) > 1;
-    boolean areRows = run.readsRows();
+    boolean areImages = run.dataKind() == DataKind.IMAGES;
+    boolean isTable = run.dataKind() == DataKind.TABLE;
     // The operator chooses the size of photos, and could avoid convolutions by a very flat one.
     boolean isStrip =
         areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
@@ -253,22 +255,17 @@ public final class TrainingDefaults {
             BATCH_SIZES.containsValue(training.getBatchSize()),
             LOCAL_STEPS,
             training.getLocalSteps() >= MIN_STEPS
-                && training.getLocalSteps() <= MAX_STEPS_PER_EPOCH * (areRows ? 2 : 1),
+                && training.getLocalSteps() <= MAX_STEPS_PER_EPOCH * (isTable ? 2 : 1),
             WEIGHT_DECAY,
-            training.getWeightDecay() <= (areRows ? LARGEST_DECAY : 0),
+            training.getWeightDecay() <= (isTable ? LARGEST_DECAY : 0),
             NETWORK,
             !isStrip
                 && network
                     .replace(Architecture.TINY, "lenet5")
-                    .equals(network(areRows, input.get(0), input.get(1), input.get(2))));
+                    .equals(network(isTable, input.get(0), input.get(1), input.get(2))));
     boolean isFallback = !setting.isChanged(definition);
     // Large sets of images keep the fallbacks.
     return isChosen.getOrDefault(setting, isFallback) || (isFallback && areImages);
-  }
-
-  /** Whether each sample is one row of a table. */
-  static boolean areRows(Dataset data) {
-    return !data.features().isEmpty() && data.width() == 1;
   }
 
   /**

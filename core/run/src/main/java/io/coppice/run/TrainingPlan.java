@@ -5,6 +5,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
@@ -171,10 +172,16 @@ public final class TrainingPlan extends RunDefinition {
         || (isPrivate() && definition().getPrivacy().getValidationRounds() > 0);
   }
 
-  /** Whether each sample is one row of a table, and neither a window nor an image. */
-  public boolean readsRows() {
-    return !dataSpec().columns().isEmpty()
-        && definition().getArchitecture().getInputShape().getLast() == 1;
+  /** Whether the run trains on rows, windows, signals or images. */
+  public DataKind dataKind() {
+    return dataKind(definition());
+  }
+
+  /** Like {@link #dataKind()}, for a definition that is still being planned. */
+  public static DataKind dataKind(TrainingRun run) {
+    List<Integer> input = run.getArchitecture().getInputShape();
+    boolean hasColumnNames = run.getData() != null && !run.getData().getColumns().isEmpty();
+    return DataKind.of(input.get(1), input.get(2), hasColumnNames);
   }
 
   /** How all agents prepare their data. */

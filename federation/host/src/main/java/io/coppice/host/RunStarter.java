@@ -272,7 +272,7 @@ public final class RunStarter {
     words.removeIf(word -> word.startsWith("--from="));
     if (options.data().isEmpty()) {
       words.addAll(
-          data.isEmpty() && !previous.dataSpec().columns().isEmpty()
+          data.isEmpty() && previous.dataKind().hasColumnNames()
               ? List.of("--schema", "SCHEMA")
               : List.of("--data", data.map(Path::toString).orElse("TEST-DATA")));
     }

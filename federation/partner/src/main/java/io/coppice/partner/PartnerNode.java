@@ -370,7 +370,7 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   private void openNoiseQuestion(LocalDataSource data) {
-    if (data.usable().filter(rows -> !rows.features().isEmpty()).isPresent()) {
+    if (data.usable().filter(rows -> rows.kind().getsNoiseByDefault()).isPresent()) {
       home.openNoiseQuestion();
     }
   }

@@ -9,6 +9,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.Shell;
 import io.coppice.common.TextTable;
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -63,7 +64,8 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
     DataSpec spec = data.spec();
     Overrides given = new Overrides();
     boolean arePhotos = DataDefaults.takesMobileNet(data, given);
-    boolean needsMlp = !arePhotos && data.height() > 1 && !TrainingDefaults.fitsLenet(data);
+    boolean needsMlp =
+        !arePhotos && data.kind() == DataKind.IMAGES && !TrainingDefaults.fitsLenet(data);
     if (needsMlp) {
       given.option("--model", Settings.NETWORK, "mlp");
     }
@@ -217,10 +219,10 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
     if (Images.part(data, 0).isPresent()) {
       printBoxes(data);
     }
-    if (data.height() > 1) {
+    if (data.kind() == DataKind.IMAGES) {
       out.printf("%nThe first sample, of class %s:%n%n", data.className(0));
       TextImage.print(data, 0, out);
-    } else if (spec.columns().isEmpty()) {
+    } else if (!data.kind().hasColumnNames()) {
       printChannels(data, spec);
     } else {
       printColumns(spec);
@@ -309,7 +311,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
     DataSpec spec = proposal.spec();
     DataDefaults.checkCanPublish(path.toString(), data);
 
-    if (!spec.columns().isEmpty()) {
+    if (data.kind().hasColumnNames()) {
       err.println(
           "These columns follow from this table alone; 'coppice run start --data' takes them from all partners.");
     }
@@ -324,7 +326,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
       ImageFormat.Colours colours =
           data.channels() == 1 ? ImageFormat.Colours.GREY : ImageFormat.Colours.RGB;
       spec = spec.with(new ImageFormat(List.of(data.height(), data.width()), colours, null));
-    } else if (spec.columns().isEmpty() || data.width() > 1) {
+    } else if (data.kind() != DataKind.TABLE) {
       int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
       definition.put("model", Map.of("input", List.of(channels, data.height(), data.width())));
     }

@@ -383,7 +383,7 @@ public final class LocalData {
   }
 
   private String noun() {
-    return train.height() > 1 ? "images" : "samples";
+    return train.kind().noun();
   }
 
   /** Describes the data. */

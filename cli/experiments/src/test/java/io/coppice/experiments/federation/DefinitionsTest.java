@@ -100,6 +100,9 @@ class DefinitionsTest {
     table("twelve-classes", 1200, 12, 3, "");
     table("number", 1200, 500, 3, "predict: number");
     table("windows", 1200, 2, 3, "window: 4");
+    Files.copy(
+        Repository.file("core/data/src/test/resources/data/cases/one-hot/x.npz"),
+        directory.resolve("rows.npz"));
     images("images", 32);
     images("photos", 64);
   }

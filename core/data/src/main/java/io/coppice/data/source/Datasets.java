@@ -254,7 +254,7 @@ public final class Datasets {
   }
 
   private static Dataset checkMapping(Path path, Dataset data) {
-    if (data.features().isEmpty() && Files.isDirectory(path) && TableOptions.hasMapping(path)) {
+    if (!data.kind().hasColumnNames() && Files.isDirectory(path) && TableOptions.hasMapping(path)) {
       throw new DataFormatException(
           "data.yaml maps names only in tables, but %s has images or arrays. Rename their classes in the data.",
           path);

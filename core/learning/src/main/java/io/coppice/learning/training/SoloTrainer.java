@@ -2,6 +2,7 @@ package io.coppice.learning.training;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
@@ -62,7 +63,7 @@ public record SoloTrainer(
         Math.clamp(
             (long) MAX_EPOCHS * train.size() / BATCH,
             16 * SHORTEST,
-            train.height() > 1 ? MAX_STEPS_ON_IMAGES : MAX_STEPS);
+            train.kind() == DataKind.IMAGES ? MAX_STEPS_ON_IMAGES : MAX_STEPS);
     Trial last = best;
     // One length without a gain may be chance, or a slow start.
     for (int steps = 4 * SHORTEST;

@@ -74,7 +74,7 @@ public final class TableDpSgd extends DpSgd {
         "privacy.validation-rounds and privacy.calibration-rounds must be at most %d, because training and pruning come first.",
         free);
     problems.expect(
-        canMeasure(run),
+        canMeasure(run) && (!run.holdsOut() || run.dataKind().hasColumnNames()),
         Settings.VALIDATION_ROUNDS,
         "privacy.validation-rounds and privacy.calibration-rounds need a table and a built-in network; leave them out.");
     problems.expect(
@@ -83,11 +83,14 @@ public final class TableDpSgd extends DpSgd {
         "privacy.calibration-rounds needs a number to predict; leave it out.");
   }
 
-  /** Whether a run may have rounds of validation or calibration. */
+  /**
+   * Whether a run may have rounds of calibration. Validation also needs column names, by which
+   * partners recognise their held-out rows.
+   */
   public static boolean canMeasure(TrainingPlan run) {
     return isOf(run.definition())
         && ImportedNetwork.isBuiltIn(run.definition())
-        && !run.dataSpec().columns().isEmpty()
+        && (run.dataKind().hasColumnNames() || run.dataKind().isOneRow())
         && run.layout().size() > BiasCorrection.STATE;
   }
 

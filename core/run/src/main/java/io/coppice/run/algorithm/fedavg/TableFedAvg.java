@@ -80,7 +80,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
     problems.expect(
         ImportedNetwork.isBuiltIn(definition)
             && definition.getArchitecture().getNetwork().equals(Architecture.TABULAR)
-            && !run.dataSpec().columns().isEmpty(),
+            && run.dataKind().hasColumnNames(),
         Settings.NETWORK,
         "Algorithm %s needs a table and the network %s; use fedavg for others.",
         name(),
