@@ -24,17 +24,22 @@ final class ModelUseCommand extends Subcommand {
                 () ->
                     UserError.badInput(
                         "No partner is here; change into the directory of 'coppice join'."));
-    store.use(
-        name.equals("previous")
-            ? store
-                .before(store.current())
-                .findFirst()
-                .orElseThrow(
-                    () -> UserError.failed("You have no model before %s.", store.current()))
-            : name);
+    boolean acceptsRows =
+        store.use(
+            name.equals("previous")
+                ? store
+                    .before(store.current())
+                    .findFirst()
+                    .orElseThrow(
+                        () -> UserError.failed("You have no model before %s.", store.current()))
+                : name);
     out.printf(
         "The current model is %s. It stays the base of any personal model, until a later run of its series replaces it.%n",
         store.current());
+    if (acceptsRows) {
+      out.println(
+          "Because it was your common model already, this also accepts your present rows, even if they looked damaged.");
+    }
     ModelCard.read(store.file(store.current())).notes(Instant.now()).forEach(out::println);
   }
 }

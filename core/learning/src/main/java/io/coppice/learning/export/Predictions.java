@@ -267,8 +267,8 @@ public final class Predictions {
     return IntStream.of(labelled()).mapToDouble(i -> values[i][output]).average().orElse(0);
   }
 
-  /** The true number in its unit, or whether the sample is of this class. */
-  private double truth(int sample, int output) {
+  /** For a labelled sample: the true number in its unit, or 1 if it is of this class, else 0. */
+  public double truth(int sample, int output) {
     return inputs.target().isPresent()
         ? inputs.target().get().number(inputs.targetValue(sample))
         : inputs.label(sample) == output ? 1 : 0;

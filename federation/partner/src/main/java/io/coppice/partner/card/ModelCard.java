@@ -150,6 +150,11 @@ public record ModelCard(
             score ->
                 json.put(
                     "validation", view.validation().text(score) + " after round " + score.round()));
+    if (view.run().validatesEachRound()) {
+      view.validation()
+          .near(model.round())
+          .ifPresent(score -> json.put("validationError", score.error()));
+    }
     if (assessment.level() == Assessment.Level.DOUBTFUL) {
       json.put("failedValidation", true);
     }

@@ -128,23 +128,25 @@ record ModelChoice(
     }
   }
 
-  private Optional<String> doubt(TrainedModel judge, TrainedModel offered) {
+  private Optional<String> doubt(TrainedModel judge, TrainedModel offered) throws IOException {
     try {
       if (new Predictions(offered, own).labelled().length == 0) {
         return Optional.of("none of your labels is a class of the model.");
       }
       Optional<List<Integer>> pair = new Predictions(judge, own).swappedLabels();
-      pair.ifPresent(
-          two ->
-              say.accept(
-                  LabelCheck.warning(judge.run(), "mixes up two of your classes")
-                      .withRemedy(LabelCheck.remedy(judge.data(), two, own))));
-      return pair.map(
-          two ->
-              "your labels %s and %s look swapped."
-                  .formatted(
-                      judge.data().classes().get(two.getFirst()),
-                      judge.data().classes().get(two.getLast())));
+      if (pair.isEmpty()) {
+        return new ExportCheck(store.home(), series)
+            .doubt(train, Optional.of(own).filter(_ -> isUnseen))
+            .map(found -> "they may be damaged. " + found.text());
+      }
+      List<Integer> two = pair.get();
+      say.accept(
+          LabelCheck.warning(judge.run(), "mixes up two of your classes")
+              .withRemedy(LabelCheck.remedy(judge.data(), two, own)));
+      List<String> classes = judge.data().classes();
+      return Optional.of(
+          "your labels %s and %s look swapped."
+              .formatted(classes.get(two.getFirst()), classes.get(two.getLast())));
     } catch (IllegalArgumentException e) {
       return Optional.of("they do not fit the model: " + e.getMessage());
     }

@@ -376,17 +376,19 @@ public record ModelStore(PartnerHome home) {
    * base again accepts rows that looked wrong. The owner thereby accepts its origin, so runs that
    * continue it may replace it.
    *
+   * @return whether the present rows were accepted in that way
    * @throws UserError if there is no such model
    */
-  public void use(String name) throws IOException {
+  public boolean use(String name) throws IOException {
     if (origin(name).isEmpty() || !Files.exists(file(name))) {
       throw UserError.badInput(
           "You have no model %s; choose a directory in %s.", name, home.file("models"));
     }
     String series = origin(name).getFirst();
     Optional<String> definition = UserError.reading(() -> ModelCard.read(file(name))).definition();
-    if (baseOf(series).equals(Optional.of(name))) {
-      WholeFile.delete(home.file(PersonalModels.recordOf(series)));
+    boolean acceptsRows = baseOf(series).equals(Optional.of(name));
+    if (acceptsRows) {
+      new ExportCheck(home, series).forgetReference();
     }
     setBase(commonName(name));
     promote(name);
@@ -395,6 +397,7 @@ public record ModelStore(PartnerHome home) {
         .filter(digest -> Origin.read(home, digest).isEmpty())
         .ifPresent(digest -> new Origin(series, Origin.Trust.OWNER).write(home, digest));
     Failures.throwIf(updateSharedCopy(), why -> UserError.failed("%s", why));
+    return acceptsRows;
   }
 
   /**

@@ -1,6 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.LocalDataSource;
@@ -8,25 +7,20 @@ import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.Notation;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.stream.Stream;
 
@@ -37,27 +31,18 @@ import java.util.stream.Stream;
  */
 final class PersonalModels {
 
-  /** The codes of the warnings that tell of other units, other words or lost values. */
-  private static final Set<String> SKEWS =
-      Set.of(
-          "mean-skew",
-          "median-skew",
-          "other-unit",
-          "out-of-range",
-          "outside-schema",
-          "outside-schema-range",
-          "many-unknown-categories",
-          "empty-columns");
+  private static final String STILL_TRAINED =
+      "Runs still train on these rows; to stop that, correct them or run 'coppice join --withdraw'.";
 
   private static final Duration AFTER_FAILURE = Duration.ofMinutes(1);
 
   /**
    * All that a series' model follows from, and the result.
    *
-   * @param hasRecord false before the first success, and after the owner has accepted skewed rows
+   * @param hasReference of the {@link ExportCheck}; false again once the owner accepts changed rows
    * @param rows the {@linkplain LocalDataSource#version version} of the data
    */
-  private record State(String base, long rows, Optional<String> answering, boolean hasRecord) {}
+  private record State(String base, long rows, Optional<String> answering, boolean hasReference) {}
 
   private final PartnerHome home;
   private final ModelStore store;
@@ -91,10 +76,8 @@ final class PersonalModels {
     this.throttle = new Throttle(clock);
   }
 
-  /**
-   * The file that says what a series was last personalised from, and how these rows were skewed.
-   */
-  static String recordOf(String series) {
+  /** The file that says what a series was last personalised from. */
+  private static String recordOf(String series) {
     return "bases/" + series + ".personalised";
   }
 
@@ -145,7 +128,8 @@ final class PersonalModels {
   }
 
   private State state(String series, String base, long rows) {
-    return new State(base, rows, store.bestOf(series), Files.exists(home.file(recordOf(series))));
+    return new State(
+        base, rows, store.bestOf(series), new ExportCheck(home, series).hasReference());
   }
 
   private void remake(String series, State wanted, Dataset train) {
@@ -201,43 +185,27 @@ final class PersonalModels {
 
     void personalise() throws IOException {
       ModelCard card = ModelCard.readWithKnown(store.common(base));
-      if (!card.isBlendable() && !card.hasSolvedHead()) {
-        keepCommon();
-        remember(Set.of());
-        return;
-      }
       TrainedModel common = card.asTrained();
       test = data.test(common.data(), common.architecture().stack().input(), say);
-      Predictions answers =
-          new Predictions(
-              common,
-              train.subset(
-                  LabelCheck.some(
-                      train.size(),
-                      card.isBlendable()
-                          ? Personalisation.MAX_BLENDED_ROWS
-                          : LabelCheck.MAX_SAMPLES)));
-      Optional<List<Integer>> swapped = answers.swappedLabels();
-      if (swapped.isPresent()) {
+      ExportCheck check = new ExportCheck(home, series);
+      Optional<ExportCheck.Doubt> doubt = check.doubt(train, test);
+      // Among many classes, some pair looks swapped by chance. So unchanged figures overrule that.
+      if (doubt.isPresent() || !check.hasReference()) {
+        Optional<List<Integer>> swapped = ExportCheck.predict(common, train).swappedLabels();
+        if (swapped.isPresent()) {
+          String remedy = LabelCheck.remedy(common.data(), swapped.get(), train);
+          giveUp("Your labels look swapped. %s %s".formatted(remedy, STILL_TRAINED), false);
+          return;
+        }
+      }
+      if (doubt.isPresent()) {
         giveUp(
-            "Your labels look swapped. " + LabelCheck.remedy(common.data(), swapped.get(), train),
-            false);
+            "%s %s If the change is real, accept it with 'coppice model use %s'."
+                .formatted(doubt.get().text(), STILL_TRAINED, base),
+            doubt.get().isOfColumn());
         return;
       }
-      Map<String, String> skews = skews(common, answers);
-      // A site may differ from the others for good, so only a change speaks against an export.
-      List<String> known = home.lines(recordOf(series));
-      Optional<String> change =
-          skews.keySet().stream()
-              .filter(skew -> !known.isEmpty() && !known.contains(skew))
-              .findFirst();
-      if (change.isPresent()) {
-        giveUp(
-            "%s If your rows are right, run 'coppice model use %s'."
-                .formatted(skews.get(change.get()), base),
-            true);
-        return;
-      }
+      check.passed(card, train, test);
       Optional<TrainedModel> personal = adapt(card, common);
       pause.run();
       if (personal.isPresent()) {
@@ -245,38 +213,15 @@ final class PersonalModels {
       } else {
         keepCommon();
       }
-      remember(skews.keySet());
-    }
-
-    /** A sentence for each column that differs from the run's, by the warning's code and column. */
-    private Map<String, String> skews(TrainedModel common, Predictions answers) {
-      Map<String, String> found = new LinkedHashMap<>();
-      for (Diagnostic note :
-          train.preprocess(common.data(), common.architecture().stack().input()).notes()) {
-        if (note.isWarning() && SKEWS.contains(note.code())) {
-          // An item is a column's name, and then its figures in brackets.
-          note.items()
-              .forEach(
-                  item -> found.put(note.code() + " " + item.split(" \\(", 2)[0], note.text()));
-        }
-      }
-      for (Predictions.Bias bias : answers.biases()) {
-        if (common.data().target().isPresent()
-            && bias.isClear()
-            && bias.size() > 2 * bias.tolerance()) {
-          found.put(
-              "label",
-              "Your labels average %s, but the common model predicts %s, so check their unit."
-                  .formatted(
-                      Notation.plain(bias.actual(), 3), Notation.plain(bias.predicted(), 3)));
-        }
-      }
-      return found;
+      remember();
     }
 
     private Optional<TrainedModel> adapt(ModelCard card, TrainedModel common) throws IOException {
       if (card.hasSolvedHead()) {
         return Personalisation.withOwnShares(common, train, test);
+      }
+      if (!card.isBlendable()) {
+        return Optional.empty();
       }
       Personalisation found = Personalisation.blend(card.budget(), common, train, test, pause);
       found.tell(card, say);
@@ -351,13 +296,12 @@ final class PersonalModels {
       }
     }
 
-    private void remember(Set<String> skews) {
+    private void remember() {
       home.subdirectory("bases");
       home.write(
           recordOf(series),
-          "What was personalised last, and how its rows differed from the run's.",
-          Stream.concat(
-              Stream.of(new State(base, rows, store.bestOf(series), true)), skews.stream()));
+          "What was personalised last.",
+          Stream.of(new State(base, rows, store.bestOf(series), true)));
     }
   }
 }

@@ -61,6 +61,7 @@ class PersonalModelsTest {
   private enum Export {
     SOUND,
     SWAPPED_LABELS,
+    RESET_LABELS,
     OTHER_UNIT,
     BROKEN
   }
@@ -104,6 +105,7 @@ class PersonalModelsTest {
       float a = (float) random.nextGaussian();
       float b = (float) random.nextGaussian();
       boolean isIll = (a + b > 0) != (how == Export.SWAPPED_LABELS);
+      isIll &= how != Export.RESET_LABELS || patient % 5 == 0;
       if (patient >= from || patient % 2 == 0) {
         lines.add(
             "%s,%s,%s,%s"
@@ -190,7 +192,7 @@ class PersonalModelsTest {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"SWAPPED_LABELS", "OTHER_UNIT"})
+  @EnumSource(names = {"SWAPPED_LABELS", "RESET_LABELS", "OTHER_UNIT"})
   void aBadExportSpoilsNothingUnlessItErasesRows(Export bad) throws IOException {
     String sound = answering();
     export(0, 220, bad);
@@ -221,8 +223,25 @@ class PersonalModelsTest {
   }
 
   @Test
-  void theOwnerCanAcceptRowsThatLookWrong() throws IOException {
-    export(0, 200, Export.OTHER_UNIT);
+  void aNewCommonModelIsNeitherTestedOnASuspectExportNorBlendedWithIt() throws IOException {
+    export(0, 200, Export.RESET_LABELS);
+    offer("s2");
+    renew();
+
+    assertThat(store.current()).isEqualTo("s2");
+    assertThat(ModelCard.read(store.currentFile()).json().has("own")).isFalse();
+    assertThat(ModelCard.read(shared.resolve("model.onnx")).json().get("warnings")).isEmpty();
+    assertThat(data.newest().size()).as("rows for runs").isEqualTo(200);
+
+    export(0, 200, Export.SOUND);
+    renew();
+    assertThat(store.current()).isEqualTo("s2.adapted");
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"RESET_LABELS", "OTHER_UNIT"})
+  void theOwnerCanAcceptRowsThatLookWrong(Export changed) throws IOException {
+    export(0, 200, changed);
     renew();
     String before = answering();
 

@@ -143,7 +143,27 @@ public final class SchemaSkew {
     return notes.list();
   }
 
-  private static double[] numbers(Column column, Feature.Number run) {
+  /** Counts the cells that are unknown categories to a run, or lie well outside its ramps. */
+  public static long countUnknown(Column column, Feature run) {
+    return switch (run) {
+      case Feature.Category category -> column.count(category.unknownWords());
+      case Feature.Number number ->
+          number
+              .ramps()
+              .map(ramps -> countBeyond(ramps.knots(), numbers(column, number)))
+              .orElse(0L);
+    };
+  }
+
+  private static long countBeyond(List<Double> knots, double[] numbers) {
+    double margin = BEYOND * (knots.getLast() - knots.getFirst());
+    return Arrays.stream(numbers)
+        .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
+        .count();
+  }
+
+  /** Returns a column's unscaled numbers, without the cells that a run reads as missing. */
+  public static double[] numbers(Column column, Feature.Number run) {
     return IntStream.range(0, column.size())
         .mapToDouble(row -> run.value(column.number(row)))
         .filter(cell -> !Double.isNaN(cell))
@@ -270,11 +290,7 @@ public final class SchemaSkew {
 
   /** Ramps do not extrapolate, and a series keeps its knots. */
   private static void compare(String name, List<Double> knots, double[] numbers, Notes warnings) {
-    double margin = BEYOND * (knots.getLast() - knots.getFirst());
-    long beyond =
-        Arrays.stream(numbers)
-            .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
-            .count();
+    long beyond = countBeyond(knots, numbers);
     if (beyond > BEYOND * numbers.length) {
       warnings.warnItem(
           "out-of-range",

@@ -1,0 +1,143 @@
+package io.coppice.partner.models;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.common.WholeFile;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.consent.PartnerHome;
+import io.coppice.data.Dataset;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.partner.card.ModelCard;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Detects a damaged export of a partner's data, by comparing its {@linkplain ExportFigure figures}
+ * with those of a reference export. The result depends on private data, so it must never decide
+ * whether the partner trains, or on which rows.
+ */
+/*
+ * The reference is the first export of a series, or the last one that the owner has accepted. It
+ * does not follow later exports, because damage that grows a little each night would then pass.
+ * It also keeps a copy of its common model, because newer models may have learnt the damage.
+ */
+record ExportCheck(PartnerHome home, String series) {
+
+  private static final ObjectMapper JSON =
+      new ObjectMapper().enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
+
+  /** A sound export with this many times the rows halves the standard errors of the reference. */
+  private static final int MUCH_LARGER = 4;
+
+  /**
+   * Why an export is suspect.
+   *
+   * @param text a sentence for the owner
+   * @param isOfColumn whether a column looks different, so that rows cannot be recognised by hash
+   */
+  record Doubt(String text, boolean isOfColumn) {}
+
+  /** The stored figures. Those of the test data are empty if the partner had none. */
+  private record Reference(int rows, List<ExportFigure> train, List<ExportFigure> test) {}
+
+  /** Returns the first clear change since the reference; empty also if there is no reference. */
+  Optional<Doubt> doubt(Dataset train, Optional<Dataset> test) throws IOException {
+    if (!hasReference()) {
+      return Optional.empty();
+    }
+    Reference reference;
+    TrainedModel judge;
+    try {
+      reference = reference();
+      judge = judge();
+    } catch (JsonProcessingException | DataFormatException _) {
+      String text = "They cannot be compared with earlier ones, because a file in %s is damaged.";
+      return Optional.of(new Doubt(text.formatted(directory()), false));
+    }
+    return change("training", figures(judge, train), reference.train)
+        .or(() -> test.flatMap(data -> change("test", figures(judge, data), reference.test)));
+  }
+
+  private static Optional<Doubt> change(
+      String part, List<ExportFigure> figures, List<ExportFigure> reference) {
+    for (ExportFigure now : figures) {
+      for (ExportFigure earlier : reference) {
+        if (now.hasChangedFrom(earlier)) {
+          String text = "In your %s data, %s.".formatted(part, now.changeFrom(earlier));
+          return Optional.of(new Doubt(text, now.kind().describesColumn()));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  /**
+   * Notes an export that raised no {@link #doubt}. It becomes the reference only if it is the
+   * first, or allows a better check: with many more rows, with test data, or with new classes.
+   */
+  void passed(ModelCard common, Dataset train, Optional<Dataset> test) throws IOException {
+    TrainedModel model = common.asTrained();
+    if (hasReference()
+        && train.size() / MUCH_LARGER < reference().rows
+        && (test.isEmpty() || !reference().test.isEmpty())
+        && judge().data().classes().containsAll(model.data().classes())) {
+      return;
+    }
+    double validationError = common.json().path("validationError").asDouble(0);
+    Reference reference =
+        new Reference(
+            train.size(),
+            figures(model, train).stream()
+                .map(figure -> figure.toleratingErrorsUpTo(validationError))
+                .toList(),
+            test.map(data -> figures(model, data)).orElse(List.of()));
+    Files.createDirectories(directory());
+    forgetReference(); // after a crash, old figures must not stand beside the new model
+    common.write(modelFile());
+    WholeFile.writeSecret(figuresFile(), JSON.writeValueAsBytes(reference));
+  }
+
+  /** Predicts as many samples of some data as a small device can afford after each export. */
+  static Predictions predict(TrainedModel model, Dataset data) {
+    int most = data.kind().isOneRow() ? Personalisation.MAX_BLENDED_ROWS : LabelCheck.MAX_SAMPLES;
+    return new Predictions(model, data.subset(LabelCheck.some(data.size(), most)));
+  }
+
+  private static List<ExportFigure> figures(TrainedModel model, Dataset data) {
+    return ExportFigure.of(model, data, predict(model, data));
+  }
+
+  boolean hasReference() {
+    return Files.exists(figuresFile());
+  }
+
+  /** Lets the next checked export become the reference, whatever its figures are. */
+  void forgetReference() throws IOException {
+    WholeFile.delete(figuresFile());
+  }
+
+  private Reference reference() throws IOException {
+    return JSON.readValue(figuresFile().toFile(), Reference.class);
+  }
+
+  private TrainedModel judge() {
+    return ModelCard.read(modelFile()).asTrained();
+  }
+
+  private Path directory() {
+    return home.file("references").resolve(series);
+  }
+
+  private Path figuresFile() {
+    return directory().resolve("figures.json");
+  }
+
+  private Path modelFile() {
+    return directory().resolve("model.onnx");
+  }
+}
