@@ -5,6 +5,7 @@ import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.task.KafkaHistory;
 import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.common.Failures;
+import io.coppice.common.user.UserError;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
@@ -249,7 +250,7 @@ public final class AggregatorService implements Service {
     KafkaStreams.State state = streams.state();
     List<String> faults = new ArrayList<>(telemetry.faults());
     Optional.ofNullable(failure.get())
-        .map(Failures::rootMessage)
+        .map(error -> UserError.sentence(Failures.root(error)))
         .ifPresent(cause -> faults.add("The aggregator has stopped: " + cause));
     faults.addAll(probe.faults());
     boolean alive = failure.get() == null && !state.hasStartedOrFinishedShuttingDown();

@@ -57,6 +57,7 @@ final class HostCommand extends Subcommand {
     try (StopSignal stop = new StopSignal();
         Host host = Host.start(coalition, options)) {
       host.warnings().forEach(out::println);
+      host.checkHealth().forEach(out::println);
       out.printf(
           "%nPartners reach this machine at %s. The page is at %s%n",
           coalition.address(), host.services().page());
@@ -66,14 +67,8 @@ final class HostCommand extends Subcommand {
             Shell.coppice());
       }
       out.println("Ctrl-C ends it. The same command resumes where it stopped.");
-      Optional<String> shown = Optional.empty();
       while (!stop.await(Duration.ofSeconds(1))) {
-        host.services().checkAggregator();
-        Optional<String> fault = host.services().aggregatorFault();
-        if (fault.isPresent() && !fault.equals(shown)) {
-          out.println(Diagnostic.warning("aggregator-stuck", "%s", fault.get()));
-        }
-        shown = fault;
+        host.checkHealth().forEach(out::println);
         for (Host.Rollback rollback : host.newRollbacks()) {
           out.println(
               Diagnostic.warning(

@@ -1,10 +1,12 @@
 package io.coppice.service;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Option;
@@ -54,11 +56,22 @@ public class BrokerOptions {
    * @throws UserError if it cannot be read
    */
   final ClientConfigFile clientConfig() {
-    return value(commandConfig, "COPPICE_COMMAND_CONFIG")
-        .map(name -> Path.of(name.replace("{agent}", agent)))
-        .or(this::hosted)
+    return clientConfigFile()
         .map(file -> UserError.reading("--command-config", () -> ClientConfigFile.readForLog(file)))
         .orElse(ClientConfigFile.NONE);
+  }
+
+  private Optional<Path> clientConfigFile() {
+    return value(commandConfig, "COPPICE_COMMAND_CONFIG")
+        .map(name -> Path.of(name.replace("{agent}", agent)))
+        .or(this::hosted);
+  }
+
+  /** The faults of {@code coppice host}, if the client properties are those of its directory. */
+  public final List<Diagnostic> hostFaults() {
+    return clientConfigFile()
+        .map(file -> new HostReport(file.toAbsolutePath().getParent()).read())
+        .orElse(List.of());
   }
 
   /** Where 'coppice host' runs, its cluster is the usual one. */

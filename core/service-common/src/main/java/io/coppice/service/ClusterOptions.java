@@ -1,5 +1,6 @@
 package io.coppice.service;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.log.EventLog;
@@ -213,6 +214,7 @@ public final class ClusterOptions extends BrokerOptions {
   private void requireAnswer(Exception e) {
     if (e.getCause() instanceof TimeoutException
         || e.getCause() instanceof java.util.concurrent.TimeoutException) {
+      requireSoundHost();
       throw UserError.notYet(
           e,
           "Something listens at %s, but does not answer like a Kafka broker; if it wants TLS or a"
@@ -224,6 +226,7 @@ public final class ClusterOptions extends BrokerOptions {
   /** Says at once that there is no broker. Kafka's client would try for half a minute. */
   private void requireListener() {
     if (Arrays.stream(brokers().split(",")).map(String::strip).noneMatch(this::listens)) {
+      requireSoundHost();
       throw UserError.notYet(
           "No Kafka broker answers at %s%s",
           brokers(),
@@ -231,6 +234,15 @@ public final class ClusterOptions extends BrokerOptions {
               ? "."
               : ": start one with 'docker compose up -d', or say where the log is (--help lists"
                   + " the options).");
+    }
+  }
+
+  /** If {@code coppice host} has reported faults, they explain a silent broker best. */
+  private void requireSoundHost() {
+    List<String> faults = hostFaults().stream().map(Diagnostic::text).toList();
+    if (!faults.isEmpty()) {
+      throw UserError.notYet(
+          "No Kafka broker answers at %s. %s", brokers(), String.join(" ", faults));
     }
   }
 

@@ -150,7 +150,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
   Optional<String> diskFault() {
     long free = path.toFile().getUsableSpace();
     return unless(
-        free >= MIN_FREE_BYTES,
+        free >= MIN_FREE_BYTES || Files.notExists(path), // a lost directory also reports 0
         "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"
             + " space, and give the same command again.",
         path,

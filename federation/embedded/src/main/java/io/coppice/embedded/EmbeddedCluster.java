@@ -160,6 +160,11 @@ public final class EmbeddedCluster implements AutoCloseable {
     return sizing;
   }
 
+  /** Whether the broker has failed for good, as it does on a full disk. */
+  public boolean hasFailed() {
+    return broker.hasFailed();
+  }
+
   /** Why the log cannot grow, in one sentence; empty if it can. */
   public Optional<String> diskFault() {
     return broker.diskFault();

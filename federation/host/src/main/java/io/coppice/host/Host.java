@@ -17,14 +17,21 @@ import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
+import io.coppice.service.HostReport;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -35,6 +42,11 @@ public final class Host implements AutoCloseable {
 
   /** One process reads all partitions, so more of them would only slow down transactions. */
   private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
+
+  /** A fault that returns within this time is not news. */
+  private static final Duration FAULT_MEMORY = Duration.ofMinutes(10);
+
+  private static final Duration CLOSE_WITHOUT_BROKER = Duration.ofSeconds(3);
 
   /**
    * How a coalition is hosted.
@@ -57,11 +69,16 @@ public final class Host implements AutoCloseable {
   private final RelayServer relay;
   private final Set<Rollback> known;
   private final List<Diagnostic> warnings;
+  private final HostReport report;
+
+  /** When each recent fault was last seen. */
+  private final Map<Diagnostic, Instant> recentFaults = new HashMap<>();
 
   private Host(Coalition coalition, HostServices services, int port, List<Diagnostic> warnings)
       throws IOException {
     this.warnings = List.copyOf(warnings);
     this.coalition = coalition;
+    this.report = new HostReport(coalition.directory());
     this.services = services;
     this.known = new HashSet<>(rollbacks());
     this.relay =
@@ -133,6 +150,35 @@ public final class Host implements AutoCloseable {
     return warnings;
   }
 
+  /**
+   * Checks the disk and the services, and tells {@code run status} the result. Call it every few
+   * seconds.
+   *
+   * @return warnings about the faults that are new
+   * @throws UserError if the broker or the aggregator has failed for good
+   */
+  public List<Diagnostic> checkHealth() {
+    Optional<String> failure = services.failure();
+    if (failure.isPresent()) {
+      report.write(
+          List.of(
+              Diagnostic.warning(
+                  HostReport.STOPPED,
+                  "'coppice host' has ended with this error: %s",
+                  failure.get())));
+      throw UserError.failed("%s", failure.get());
+    }
+    List<Diagnostic> faults = new ArrayList<>(services.warnings());
+    for (String fault : relay.faults()) {
+      faults.add(
+          Diagnostic.warning("relay-stuck", "The relay cannot serve all partners. %s", fault));
+    }
+    report.write(faults);
+    Instant now = Instant.now();
+    recentFaults.values().removeIf(seen -> seen.plus(FAULT_MEMORY).isBefore(now));
+    return faults.stream().filter(fault -> recentFaults.put(fault, now) == null).toList();
+  }
+
   /** The rollbacks that partners have reported since the last call, or since the start. */
   public List<Rollback> newRollbacks() throws IOException {
     return rollbacks().stream().filter(known::add).toList();
@@ -146,6 +192,21 @@ public final class Host implements AutoCloseable {
 
   @Override
   public void close() {
+    if (services.hasBrokerFailed()) {
+      // Kafka's clients would wait minutes for the broker. The next start recovers as after a
+      // crash.
+      CompletableFuture.runAsync(this::closeServices)
+          .completeOnTimeout(null, CLOSE_WITHOUT_BROKER.toSeconds(), TimeUnit.SECONDS)
+          .join();
+      return;
+    }
+    if (services.failure().isEmpty()) {
+      Failures.closeQuietly(report::delete, "the report of faults");
+    }
+    closeServices();
+  }
+
+  private void closeServices() {
     Failures.closeQuietly(relay, "the relay");
     services.close();
   }

@@ -2,16 +2,21 @@ package io.coppice.host;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
-import io.coppice.common.user.UserError;
+import io.coppice.common.Figures;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.pruning.service.PruningService;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.service.Health;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.File;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -23,6 +28,11 @@ public final class HostServices implements AutoCloseable {
 
   /** Keeps the services' work over a restart: nobody else could take it. */
   private static final Optional<String> MEMBER = Optional.of("demo");
+
+  /** A disk is nearly full when a fifth of it is left, within these limits in bytes. */
+  private static final long MIN_RESERVE = 100_000_000;
+
+  private static final long MAX_RESERVE = 5_000_000_000L;
 
   private final Path directory;
   private final EventLog log;
@@ -87,17 +97,57 @@ public final class HostServices implements AutoCloseable {
     return page.address();
   }
 
-  /** Throws a {@link UserError} if the aggregator has stopped. No run continues without it. */
-  public void checkAggregator() {
-    if (!aggregator.health().alive()) {
-      throw UserError.failed(
-          "The aggregator has stopped; %s says why.", directory.resolve(LOG_FILE));
+  /** Why no run can continue until this process is restarted; empty while runs can. */
+  public Optional<String> failure() {
+    Health health = aggregator.health();
+    if (health.alive() && !hasBrokerFailed()) {
+      return Optional.empty();
     }
+    String what =
+        hasBrokerFailed()
+            ? "The broker has failed, perhaps because its disk was full or is gone."
+            : String.join(" ", health.faults());
+    return diskFault()
+        .or(() -> Optional.of("%s See %s.".formatted(what, directory.resolve(LOG_FILE))));
   }
 
-  /** Why the aggregator is stuck, in one sentence; empty while it works. */
-  public Optional<String> aggregatorFault() {
-    return aggregator.health().faults().stream().findFirst();
+  boolean hasBrokerFailed() {
+    return cluster.filter(EmbeddedCluster::hasFailed).isPresent();
+  }
+
+  /** The faults that may pass without a restart: a nearly full disk, and services that retry. */
+  List<Diagnostic> warnings() {
+    List<Diagnostic> warnings = new ArrayList<>();
+    File disk = directory.toFile();
+    cluster
+        .flatMap(_ -> lowDisk(directory, disk.getUsableSpace(), disk.getTotalSpace()))
+        .ifPresent(warnings::add);
+    for (String fault : aggregator.health().faults()) {
+      warnings.add(Diagnostic.warning("aggregator-stuck", "%s", fault));
+    }
+    for (String fault : pruning.faults()) {
+      warnings.add(
+          Diagnostic.warning(
+              "pruning-service-stuck", "The pruning service has failed, and retries. %s", fault));
+    }
+    return warnings;
+  }
+
+  /** The warning changes each time that the free bytes halve, so that it is shown again. */
+  static Optional<Diagnostic> lowDisk(Path directory, long free, long total) {
+    long level = Math.clamp(total / 5, MIN_RESERVE, MAX_RESERVE);
+    if (free >= level) {
+      return Optional.empty();
+    }
+    while (level / 2 > Math.max(free, 1_000_000)) {
+      level /= 2;
+    }
+    return Optional.of(
+        Diagnostic.warning(
+            "low-disk-space",
+            "The disk of %s has less than %s free, and the host stops when it is full. Free some space now, for example with 'coppice run archive RUN --out OTHER-DISK'.",
+            directory,
+            Figures.bytes(level)));
   }
 
   /** Why the embedded broker's log cannot grow, in one sentence; empty if it can. */

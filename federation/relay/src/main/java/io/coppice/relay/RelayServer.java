@@ -2,6 +2,7 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.Transport;
@@ -34,7 +35,9 @@ import java.net.URI;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -137,6 +140,8 @@ public final class RelayServer implements Service {
   private final NettyEmbeddedServer server;
   private final AtomicLong quietUntil = new AtomicLong();
 
+  private volatile Instant outOfMemoryAt = Instant.MIN;
+
   /** By partner. */
   private final Map<String, Integer> openRequests = new ConcurrentHashMap<>();
 
@@ -232,6 +237,9 @@ public final class RelayServer implements Service {
         | RuntimeException
         | OutOfMemoryError
         | StackOverflowError e) {
+      if (Failures.root(e) instanceof OutOfMemoryError) {
+        outOfMemoryAt = Instant.now();
+      }
       long now = System.currentTimeMillis();
       if (quietUntil.getAndUpdate(time -> time > now ? time : now + QUIET.toMillis()) <= now) {
         // Without its message, which may quote the request.
@@ -373,6 +381,17 @@ public final class RelayServer implements Service {
     } catch (IOException | AvroRuntimeException | NullPointerException e) { // for unknown types
       throw Refusal.of(422, "This is not a schema that a relay can read.");
     }
+  }
+
+  /**
+   * The faults of {@link #health}, and a recent lack of memory, which only fails single requests.
+   */
+  public List<String> faults() {
+    List<String> faults = new ArrayList<>(health().faults());
+    if (outOfMemoryAt.isAfter(Instant.now().minus(Duration.ofMinutes(2)))) {
+      faults.add(UserError.sentence(new OutOfMemoryError()));
+    }
+    return faults;
   }
 
   @Override

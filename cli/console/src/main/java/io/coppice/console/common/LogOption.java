@@ -1,5 +1,6 @@
 package io.coppice.console.common;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
@@ -7,6 +8,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Option;
@@ -40,6 +42,11 @@ public final class LogOption {
     /** The directory of a demo, if the user has named one. */
     public Optional<Path> directory() {
       return Optional.ofNullable(directory).map(given -> given.dir);
+    }
+
+    /** The faults of the {@code coppice host} that serves this log, if there is one. */
+    public List<Diagnostic> hostFaults() {
+      return directory != null ? List.of() : cluster.hostFaults();
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -50,9 +51,13 @@ final class RunStatusCommand extends Subcommand {
         RunView view = new RunView(open.log(), run.find(open.log())).readHistory()) {
       Optional<OpenRound> round = OpenRound.read(open.log(), view);
       if (json) {
-        out.println(RunJson.of(view, round).toPrettyString());
+        ObjectNode status = RunJson.of(view, round);
+        log.hostFaults()
+            .forEach(fault -> status.withArrayProperty("diagnostics").add(fault.toJson()));
+        out.println(status.toPrettyString());
       } else {
         new StatusText(out).print(view, round, Instant.now(), verbose);
+        log.hostFaults().forEach(out::println);
       }
     }
   }

@@ -14,6 +14,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
+import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.embedded.EmbeddedCluster;
@@ -93,7 +94,7 @@ public final class Federation implements AutoCloseable {
    * @throws EmbeddedClusterException if something cannot be started
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
-    WarmUp.ahead(test.height() > 1);
+    WarmUp.ahead(test.kind() == DataKind.IMAGES);
     out.printf(
         "Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
@@ -281,8 +282,7 @@ public final class Federation implements AutoCloseable {
 
   /** Fails if waiting longer would not help. */
   private void checkHealth(RunView view, List<AgentRunner> agents) {
-    Failures.throwIf(services.diskFault(), UserError::failed);
-    services.checkAggregator();
+    Failures.throwIf(services.diskFault().or(services::failure), UserError::failed);
     Optional<String> fault =
         agents.stream()
             .filter(agent -> agent.isRefused() || agent.failures() >= ATTEMPTS)
