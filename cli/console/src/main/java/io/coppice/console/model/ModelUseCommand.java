@@ -38,7 +38,7 @@ final class ModelUseCommand extends Subcommand {
         store.current());
     if (acceptsRows) {
       out.println(
-          "Because it was your common model already, this also accepts your present rows, even if they looked damaged.");
+          "This also accepts the changed rows that 'coppice join' has warned of, so it personalises the model with them.");
     }
     ModelCard.read(store.file(store.current())).notes(Instant.now()).forEach(out::println);
   }

@@ -10,6 +10,7 @@ import io.coppice.data.Dataset;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ExportFigure.Kind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,8 +40,9 @@ record ExportCheck(PartnerHome home, String series) {
    *
    * @param text a sentence for the owner
    * @param isOfColumn whether a column looks different, so that rows cannot be recognised by hash
+   * @param mayBeRepair whether the error has clearly fallen, as if the reference had been damaged
    */
-  record Doubt(String text, boolean isOfColumn) {}
+  record Doubt(String text, boolean isOfColumn, boolean mayBeRepair) {}
 
   /** The stored figures. Those of the test data are empty if the partner had none. */
   private record Reference(int rows, List<ExportFigure> train, List<ExportFigure> test) {}
@@ -57,7 +59,7 @@ record ExportCheck(PartnerHome home, String series) {
       judge = judge();
     } catch (JsonProcessingException | DataFormatException _) {
       String text = "They cannot be compared with earlier ones, because a file in %s is damaged.";
-      return Optional.of(new Doubt(text.formatted(directory()), false));
+      return Optional.of(new Doubt(text.formatted(directory()), false, false));
     }
     return change("training", figures(judge, train), reference.train)
         .or(() -> test.flatMap(data -> change("test", figures(judge, data), reference.test)));
@@ -65,24 +67,41 @@ record ExportCheck(PartnerHome home, String series) {
 
   private static Optional<Doubt> change(
       String part, List<ExportFigure> figures, List<ExportFigure> reference) {
-    for (ExportFigure now : figures) {
-      for (ExportFigure earlier : reference) {
-        if (now.hasChangedFrom(earlier)) {
-          String text = "In your %s data, %s.".formatted(part, now.changeFrom(earlier));
-          return Optional.of(new Doubt(text, now.kind().describesColumn()));
-        }
-      }
+    record Change(ExportFigure now, ExportFigure earlier) {}
+    List<Change> changes =
+        figures.stream()
+            .flatMap(
+                now ->
+                    reference.stream().filter(now::hasChangedFrom).map(old -> new Change(now, old)))
+            .toList();
+    if (changes.isEmpty()) {
+      return Optional.empty();
     }
-    return Optional.empty();
+    boolean mayBeRepair =
+        changes.stream()
+            .anyMatch(one -> one.now.kind() == Kind.ERROR && one.now.value() < one.earlier.value());
+    Change first = changes.getFirst();
+    String text =
+        "In your %s data, %s.%s"
+            .formatted(
+                part,
+                first.now.changeFrom(first.earlier),
+                mayBeRepair
+                    ? " The common model fits them better now, so your earlier rows may have been the wrong ones."
+                    : "");
+    return Optional.of(new Doubt(text, first.now.kind().describesColumn(), mayBeRepair));
   }
 
   /**
    * Notes an export that raised no {@link #doubt}. It becomes the reference only if it is the
-   * first, or allows a better check: with many more rows, with test data, or with new classes.
+   * first, or allows a better check: with many more rows, its first labels or test data, or new
+   * classes.
    */
   void passed(ModelCard common, Dataset train, Optional<Dataset> test) throws IOException {
     TrainedModel model = common.asTrained();
+    WholeFile.delete(warnedFile());
     if (hasReference()
+        && reference().train.stream().anyMatch(figure -> figure.kind() == Kind.ERROR)
         && train.size() / MUCH_LARGER < reference().rows
         && (test.isEmpty() || !reference().test.isEmpty())
         && judge().data().classes().containsAll(model.data().classes())) {
@@ -97,7 +116,8 @@ record ExportCheck(PartnerHome home, String series) {
                 .toList(),
             test.map(data -> figures(model, data)).orElse(List.of()));
     Files.createDirectories(directory());
-    forgetReference(); // after a crash, old figures must not stand beside the new model
+    WholeFile.delete(
+        figuresFile()); // after a crash, old figures must not stand beside the new model
     common.write(modelFile());
     WholeFile.writeSecret(figuresFile(), JSON.writeValueAsBytes(reference));
   }
@@ -116,9 +136,22 @@ record ExportCheck(PartnerHome home, String series) {
     return Files.exists(figuresFile());
   }
 
-  /** Lets the next checked export become the reference, whatever its figures are. */
-  void forgetReference() throws IOException {
-    WholeFile.delete(figuresFile());
+  /** Notes that the owner was told of a doubt, and so may {@link #accept} the export. */
+  void warned() throws IOException {
+    Files.write(warnedFile(), new byte[0]);
+  }
+
+  /**
+   * Lets the next checked export become the reference, whatever its figures are.
+   *
+   * @return false if the last export raised no doubt; nothing changes then
+   */
+  boolean accept() throws IOException {
+    boolean isSuspect = Files.exists(warnedFile());
+    if (isSuspect) {
+      WholeFile.delete(figuresFile());
+    }
+    return isSuspect;
   }
 
   private Reference reference() throws IOException {
@@ -139,5 +172,9 @@ record ExportCheck(PartnerHome home, String series) {
 
   private Path modelFile() {
     return directory().resolve("model.onnx");
+  }
+
+  private Path warnedFile() {
+    return directory().resolve("warned");
   }
 }

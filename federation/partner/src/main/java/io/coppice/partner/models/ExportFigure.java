@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
@@ -39,6 +40,9 @@ record ExportFigure(
   /** The model may lose this share of its lead over guessing, as it does on rows new to it. */
   private static final double SKILL_TOLERANCE = 0.25;
 
+  /** A class may lose this share of its probability, because models overfit small classes most. */
+  private static final double CLASS_TOLERANCE = 0.6;
+
   private static final double MIN_ERROR_TOLERANCE = 0.05;
 
   /** Keeps the relative error finite if all labels are equal. */
@@ -54,32 +58,40 @@ record ExportFigure(
   private static final double MISSING_TOLERANCE = 0.5;
 
   /** With fewer values, the standard error is itself too uncertain. */
-  private static final int MIN_VALUES = 20;
+  private static final int MIN_VALUES = 10;
 
   enum Kind {
     /** The mean logarithm of a column's absolute values, without zeros. Another unit shifts it. */
     MAGNITUDE,
     /** The share of a column's cells that are unknown categories, or beyond the model's range. */
     UNKNOWN,
-    /** The share of a column's cells that are empty. */
+    /** The share of a column's cells that are empty, or the number 0. */
     MISSING,
+    /** The share of the samples that have no label. */
+    UNLABELLED,
     /** The mean label minus the mean prediction (calibration in the large). */
     BIAS,
     /** The squared error (for classes, the Brier score), divided by that of guessing the mean. */
-    ERROR;
+    ERROR,
+    /** One minus the mean probability of a class on its own samples. It shows exchanged classes. */
+    CLASS_ERROR;
 
     boolean describesColumn() {
-      return this != BIAS && this != ERROR;
+      return this == MAGNITUDE || this == UNKNOWN || this == MISSING;
+    }
+
+    /** Whether a fall is suspect, too. */
+    boolean isTwoSided() {
+      return this == MAGNITUDE || this == BIAS || this == ERROR;
     }
   }
 
   /** Whether this is the same statistic as an earlier one, and has clearly changed since. */
   boolean hasChangedFrom(ExportFigure earlier) {
     double change = value - earlier.value;
-    boolean isRepair = change < 0 && (kind == Kind.UNKNOWN || kind == Kind.MISSING);
     return kind == earlier.kind
         && subject.equals(earlier.subject)
-        && !isRepair
+        && (change > 0 || kind.isTwoSided())
         && Math.abs(change) > earlier.tolerance
         && Math.abs(change) > CHANCE * Math.hypot(standardError, earlier.standardError);
   }
@@ -109,8 +121,14 @@ record ExportFigure(
               100 * value, subject, 100 * earlier.value);
       case MISSING ->
           format(
-              "%.0f %% of the values of %s are missing, instead of %.0f %%",
+              "%.0f %% of the values of %s are missing or 0, instead of %.0f %%",
               100 * value, subject, 100 * earlier.value);
+      case UNLABELLED ->
+          format(
+              "%.0f %% of the labels are missing, instead of %.0f %%",
+              100 * value, 100 * earlier.value);
+      case CLASS_ERROR ->
+          format("the common model no longer recognises the samples of %s", subject);
       case BIAS ->
           subject.isEmpty()
               ? format(
@@ -138,6 +156,9 @@ record ExportFigure(
       addColumn(
           feature, TableSamples.of(data).orElseThrow().table().column(feature.name()), figures);
     }
+    Dataset samples = answers.inputs();
+    int unlabelled = samples.where(i -> samples.className(i).isEmpty()).size();
+    figures.add(share(Kind.UNLABELLED, "", unlabelled, samples.size(), MISSING_TOLERANCE));
     if (answers.labelled().length >= MIN_VALUES) {
       addLabels(model.data().classes(), answers, figures);
     }
@@ -149,12 +170,13 @@ record ExportFigure(
     int missing = column.missing();
     if (feature instanceof Feature.Number number) {
       double[] numbers = SchemaSkew.numbers(column, number);
-      missing = column.size() - numbers.length;
+
       double[] logs =
           DoubleStream.of(numbers)
               .map(x -> Math.log(Math.abs(x)))
               .filter(Double::isFinite)
               .toArray();
+      missing = column.size() - logs.length;
       if (logs.length >= MIN_VALUES) {
         double spread = deviation(logs);
         double tolerance =
@@ -201,6 +223,25 @@ record ExportFigure(
               BIAS_TOLERANCE * scale));
     }
     figures.add(relativeError(errors, guessErrors, people));
+    for (int label = 0; label < classes.size(); label++) {
+      classError(answers, label, classes.get(label)).ifPresent(figures::add);
+    }
+  }
+
+  private static Optional<ExportFigure> classError(Predictions answers, int label, String name) {
+    int[] rows =
+        IntStream.of(answers.labelled()).filter(i -> answers.truth(i, label) == 1).toArray();
+    if (rows.length < MIN_VALUES) {
+      return Optional.empty();
+    }
+    double[] errors = IntStream.of(rows).mapToDouble(i -> 1 - answers.values(i)[label]).toArray();
+    return Optional.of(
+        new ExportFigure(
+            Kind.CLASS_ERROR,
+            name,
+            mean(errors),
+            standardErrorOfMean(errors, answers.inputs().subset(rows).clusters()),
+            Math.max(MIN_ERROR_TOLERANCE, CLASS_TOLERANCE * (1 - mean(errors)))));
   }
 
   /** The standard error of this ratio of two means follows from the delta method. */

@@ -386,10 +386,8 @@ public record ModelStore(PartnerHome home) {
     }
     String series = origin(name).getFirst();
     Optional<String> definition = UserError.reading(() -> ModelCard.read(file(name))).definition();
-    boolean acceptsRows = baseOf(series).equals(Optional.of(name));
-    if (acceptsRows) {
-      new ExportCheck(home, series).forgetReference();
-    }
+    boolean acceptsRows =
+        baseOf(series).equals(Optional.of(name)) && new ExportCheck(home, series).accept();
     setBase(commonName(name));
     promote(name);
     link(home.file("current"), seriesLink(series));

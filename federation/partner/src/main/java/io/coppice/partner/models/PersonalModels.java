@@ -199,6 +199,10 @@ final class PersonalModels {
         }
       }
       if (doubt.isPresent()) {
+        check.warned();
+        if (doubt.get().mayBeRepair()) {
+          keepCommon(); // the personal model may be the spoilt one
+        }
         giveUp(
             "%s %s If the change is real, accept it with 'coppice model use %s'."
                 .formatted(doubt.get().text(), STILL_TRAINED, base),

@@ -22,6 +22,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.SplittableRandom;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,7 +35,7 @@ class ExportCheckTest {
   private enum Task {
     NUMBER(1),
     TWO_CLASSES(2),
-    FIVE_CLASSES(5);
+    MANY_CLASSES(20);
 
     final int outputs;
 
@@ -51,6 +53,7 @@ class ExportCheckTest {
   private double shuffledShare;
   private double unlistedShare = 0.05;
   private int ageFactor = 1;
+  private UnaryOperator<String> damage = line -> line;
 
   @ParameterizedTest
   @EnumSource
@@ -99,6 +102,23 @@ class ExportCheckTest {
   }
 
   @Test
+  void twoExchangedClassesAmongManyAreFound() throws IOException {
+    task = Task.MANY_CLASSES;
+    nextExport();
+    damage = line -> line.endsWith(",c") ? line.replace(",c", ",k") : line.replace(",k", ",c");
+    assertThat(nextExport()).contains("no longer recognises the samples of c");
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void lostLabelsAreFound(Task task) throws IOException {
+    this.task = task;
+    nextExport();
+    damage = line -> random.nextInt(10) == 0 ? line : line.replaceFirst("[^,]+$", "");
+    assertThat(nextExport()).contains("of the labels are missing");
+  }
+
+  @Test
   void damageThatGrowsEachNightAddsUp() throws IOException {
     while (nextExport().isEmpty()) {
       resetShare += 0.03;
@@ -121,6 +141,8 @@ class ExportCheckTest {
     nextExport();
     ageFactor = 12;
     assertThat(nextExport()).contains("age are about 12 times as large");
+    ageFactor = 0;
+    assertThat(nextExport()).contains("age are missing or 0");
     ageFactor = 1;
     unlistedShare = 0.5;
     assertThat(nextExport()).contains("country are outside the model's categories");
@@ -141,7 +163,9 @@ class ExportCheckTest {
     Files.writeString(directory.resolve("home/references/s/figures.json"), "{}");
     assertThat(nextExport()).contains("is damaged");
 
-    check().forgetReference();
+    assertThat(check().accept()).as("before any warning").isFalse();
+    check().warned();
+    assertThat(check().accept()).isTrue();
     assertThat(nextExport()).isEmpty();
   }
 
@@ -175,11 +199,12 @@ class ExportCheckTest {
                       ? String.valueOf(label)
                       : classes().get(Math.clamp((int) label, 0, task.outputs - 1))));
     }
+    lines.subList(1, lines.size()).replaceAll(damage);
     return Datasets.open(Files.write(directory.resolve("rows.csv"), lines), Split.TRAIN);
   }
 
   private List<String> classes() {
-    return List.of("a", "b", "c", "d", "e").subList(0, task.outputs);
+    return IntStream.range(0, task.outputs).mapToObj(c -> Character.toString('a' + c)).toList();
   }
 
   /** Predicts x, or the class whose centre is nearest to x. */

@@ -252,6 +252,19 @@ class PersonalModelsTest {
   }
 
   @Test
+  void aBlendOfDamagedRowsGoesWhenTheyAreCorrected() throws IOException {
+    export(0, 600, Export.RESET_LABELS);
+    renew();
+    store.use("s1");
+    renew();
+    assertThat(store.current()).isEqualTo("s1.adapted");
+
+    export(0, 600, Export.SOUND);
+    renew();
+    assertThat(blends()).isEmpty();
+  }
+
+  @Test
   void aModelThatTheOwnerChoosesDuringTrainingStaysTheBase() throws IOException {
     offer("s2");
     duringTraining =
