@@ -102,7 +102,13 @@ class TopicRowsTest {
   @Test
   void aRowThatIsRewrittenAndErasedUnderAnotherKeyIsNoStray() {
     Map<String, String> rewrites =
-        Map.of("{'tenant':1,'id':1}", "{'x':2}", "{'uuid':'f3'}", "{'op':'u','after':{'x':2}}");
+        Map.of(
+            "1",
+            "{'x':2}",
+            "{'tenant':1,'id':1}",
+            "{'x':2}",
+            "{'uuid':'f3'}",
+            "{'op':'u','after':{'x':2}}");
     rewrites.forEach(
         (key, value) -> {
           rows = open(Rows.latest, 1);

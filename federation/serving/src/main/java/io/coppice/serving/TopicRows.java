@@ -171,11 +171,18 @@ final class TopicRows {
     return entry == null || entry.json == null ? 0 : 1;
   }
 
-  /** Whether some fields of a key are the whole key of a row, as after a primary key has grown. */
+  /**
+   * Whether a key holds the values of a row's key, as after a primary key has grown or was renamed.
+   */
   private boolean containsKeyOfRow(Map<String, Object> key) {
+    Map<String, String> cells = texts(key);
     for (Set<String> titles : keyKinds.keySet()) {
-      Map<String, String> part = new HashMap<>(texts(key));
-      if (part.keySet().retainAll(titles) && rowsIn(byKey.get(part)) > 0) {
+      Map<String, String> part = new HashMap<>(cells);
+      part.keySet().retainAll(titles);
+      if (titles.size() == 1 && cells.size() == 1) {
+        part.put(titles.iterator().next(), cells.values().iterator().next());
+      }
+      if (rowsIn(byKey.get(part)) > 0) {
         return true;
       }
     }
@@ -187,19 +194,20 @@ final class TopicRows {
     List<Set<String>> inUse =
         keyKinds.entrySet().stream()
             .filter(kind -> kind.getValue().rows > 0 || kind.getValue().mayChangeOtherRows)
+            .sorted(Comparator.comparingInt(kind -> -kind.getValue().rows))
             .map(Map.Entry::getKey)
             .toList();
     if (inUse.size() < 2) {
       return Optional.empty();
     }
-    KeyKind later = keyKinds.get(inUse.get(1));
+    KeyKind rarer = keyKinds.get(inUse.get(1));
     return Optional.of(
         UserError.badInput(
             "%s has the key %s, but others have %s, so erased rows would stay; %s%s.",
-            later.place,
+            rarer.place,
             inUse.get(1),
             inUse.getFirst(),
-            later.mayChangeOtherRows ? "" : "send a tombstone for each stray key, or ",
+            rarer.mayChangeOtherRows ? "" : "send a tombstone for each stray key, or ",
             NEW_TOPIC));
   }
 
