@@ -12,6 +12,7 @@ import io.coppice.host.Host;
 import io.coppice.host.HostServices;
 import io.coppice.relay.Coalition;
 import io.coppice.service.ClusterOptions;
+import io.coppice.service.HostReport;
 import io.coppice.service.StopSignal;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,6 +80,7 @@ final class HostCommand extends Subcommand {
                   Figures.list(rollback.runs(), 10)));
         }
       }
+      new HostReport(directory).delete(); // after any other end, 'run status' reports a fault
     }
   }
 }

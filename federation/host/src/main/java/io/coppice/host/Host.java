@@ -200,9 +200,6 @@ public final class Host implements AutoCloseable {
           .join();
       return;
     }
-    if (services.failure().isEmpty()) {
-      Failures.closeQuietly(report::delete, "the report of faults");
-    }
     closeServices();
   }
 
