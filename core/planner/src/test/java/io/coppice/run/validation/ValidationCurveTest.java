@@ -84,11 +84,14 @@ class ValidationCurveTest {
   @Test
   void aScoreThatIsMostlyNoiseIsReplacedByTheReason() {
     curve = new ValidationCurve(table("algorithm=dpsgd-table", "privacy.epsilon=3.5"));
-    curve.take(new RoundValidated(44, 1.05, 1.5, 1.0, Validity.VALID));
+    curve.take(new RoundValidated(47, 0.5, 0.9, 1.0, Validity.VALID));
+    assertThat(curve.whyUnscored()).as("further rounds may still give a score").isEmpty();
+    curve.take(new RoundValidated(48, 0.0, 0.2, 1.0, Validity.VALID));
+    curve.take(new RoundValidated(49, 1.05, 1.5, 1.0, Validity.VALID));
     assertThat(curve.newest()).isEmpty();
     assertThat(curve.whyUnscored().orElseThrow()).contains("under this noise");
 
-    curve.prove(List.of(new RoundValidated(44, 0.6, 0.05, 1.0, Validity.VALID)));
+    curve.prove(List.of(new RoundValidated(49, 0.6, 0.05, 1.0, Validity.VALID)));
     assertThat(curve.newest().map(curve::text)).contains("validation error 0.600 ± 0.100");
     assertThat(curve.whyUnscored()).isEmpty();
   }

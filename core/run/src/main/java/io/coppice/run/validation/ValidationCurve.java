@@ -75,8 +75,11 @@ public final class ValidationCurve {
       ValidationScore score =
           new ValidationScore(
               round, event.getError(), event.getStandardError(), event.getGuessError());
-      isMostlyNoise = run.hasDifferentialPrivacy() && !score.isConclusive();
-      if (!isMostlyNoise) {
+      if (run.hasDifferentialPrivacy() && !score.isConclusive()) {
+        // Each noisy score includes the sums of the earlier ones, so those were clear only by luck.
+        scores.clear();
+        isMostlyNoise = round == run.lastRound();
+      } else {
         scores.put(round, score);
       }
     }
