@@ -1,6 +1,7 @@
 package io.coppice.data.table.schema;
 
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -139,7 +140,10 @@ public final class ExpectedSchema {
             : "all samples with the same %s; if that never changes, write 'identifier: %1$s'";
     return data.personColumn()
         .map(sentence::formatted)
-        .orElse("each sample; if a column identifies people, write 'together: COLUMN'");
+        .orElse(
+            data.kind() == DataKind.UNNAMED_ROWS
+                ? "each row"
+                : "each sample; if a column identifies people, write 'together: COLUMN'");
   }
 
   /** Whether the owner has declared a column of lasting identifiers. */
