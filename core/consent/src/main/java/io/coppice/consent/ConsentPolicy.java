@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
@@ -49,6 +50,8 @@ public final class ConsentPolicy {
 
   /** By the digest of a definition, because a rolled back log may reuse an id. */
   private final Map<String, RunFacts.Start> starts = new HashMap<>();
+
+  private final Set<RaisedQuestion> raised = ConcurrentHashMap.newKeySet();
 
   private ConsentPolicy(ConsentStore store, Notifier say) {
     this.store = store;
@@ -110,12 +113,26 @@ public final class ConsentPolicy {
     return state().knows(partner);
   }
 
-  /**
-   * A value that changes when the owner has answered, so that refused runs deserve another look.
-   */
-  public Object answers() {
+  /** Identifies a question for the owner, whatever its wording. */
+  public record RaisedQuestion(
+      String runDigest, ConsentDecision.Subject subject, Set<Partner> partners) {}
+
+  /** The questions that this object's decisions have raised so far, answered or not. */
+  public Set<RaisedQuestion> raisedQuestions() {
+    return Set.copyOf(raised);
+  }
+
+  /** What the owner has decided. When it changes, refused runs must be checked again. */
+  public record Answers(
+      Terms terms,
+      PartnerSets sets,
+      Map<String, ?> byPreprocessing,
+      Map<String, ?> byRun,
+      boolean isWithdrawn) {}
+
+  public Answers answers() {
     ConsentState now = state();
-    return List.of(
+    return new Answers(
         now.terms(),
         now.sets(),
         now.preprocessing().answered(),
@@ -130,6 +147,14 @@ public final class ConsentPolicy {
    * @throws UserError if the disk fails; a retry may succeed
    */
   public ConsentDecision decide(TrainingPlan run, RunFacts facts) {
+    ConsentDecision decision = decideAndStore(run, facts);
+    if (decision instanceof ConsentDecision.Ask ask) {
+      raised.add(new RaisedQuestion(run.digest(), ask.subject(), ask.partners()));
+    }
+    return decision;
+  }
+
+  private ConsentDecision decideAndStore(TrainingPlan run, RunFacts facts) {
     boolean isCharged =
         run.hasDifferentialPrivacy()
             && (facts instanceof RunFacts.Data || facts instanceof RunFacts.Update);

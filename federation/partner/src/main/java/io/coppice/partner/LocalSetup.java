@@ -1,0 +1,110 @@
+package io.coppice.partner;
+
+import io.coppice.agent.SharedDevice;
+import io.coppice.common.user.UserError;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerHome;
+import io.coppice.data.Dataset;
+import io.coppice.engine.WarmUp;
+import io.coppice.partner.trainer.Trainer;
+import io.coppice.partner.trainer.TrainerWorkload;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/**
+ * What a partner prepares on its own machine before it contacts the relay. It trains either with
+ * the owner's {@code trainer}, or on {@code data} from files, which an {@code export} may renew.
+ */
+record LocalSetup(
+    PartnerHome home,
+    OwnerMessages owner,
+    ConsentPolicy consent,
+    SharedDevice device,
+    Optional<TrainerWorkload> trainer,
+    Optional<LocalDataSource> data,
+    Optional<DailyExport> export) {
+
+  /** Reads no data. Without a trainer, continue with {@link #withData}. */
+  static LocalSetup of(
+      PartnerHome home, OwnerMessages owner, Optional<Trainer> trainer, boolean allowsOpenRuns) {
+    return new LocalSetup(
+        home,
+        owner,
+        new ConsentPolicy(home, allowsOpenRuns, owner),
+        trainer.isEmpty() && ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1),
+        trainer.map(custom -> new TrainerWorkload(custom, home, owner)),
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  /**
+   * Reads the data, by default from the path of the last start. A partner that has taken part
+   * before starts even if they are unreadable, because the other partners need its keeper.
+   */
+  LocalSetup withData(Optional<Path> given, Optional<DailyExport> export)
+      throws InterruptedException {
+    Path path =
+        given
+            .or(home::data)
+            .orElseThrow(
+                () -> UserError.badInput("--data is missing: name your file or directory."));
+    LocalDataSource data;
+    if (home.hasConsented() && consent.state().isWithdrawn()) {
+      data = LocalDataSource.unread(home, path, owner);
+    } else if (home.hasConsented()
+        && home.data().equals(Optional.of(path.toAbsolutePath().normalize()))) {
+      data = LocalDataSource.unread(home, path, owner);
+      if (export.isPresent()) {
+        export.get().renewIfDue(data);
+      }
+      data.readNow();
+    } else {
+      if (export.isPresent()) {
+        export.get().renew().throwIfFailed();
+      }
+      data = UserError.reading("--data", () -> new LocalDataSource(home, path, owner));
+    }
+    Path pulled = home.file(PartnerHome.SNAPSHOT).toAbsolutePath().normalize();
+    if (home.data().equals(Optional.of(pulled))
+        && !pulled.startsWith(path.toAbsolutePath().normalize())) {
+      home.deletePulledRows(); // erasures in the former source topic would no longer reach them
+    }
+    home.remember(path);
+    data.usable().ifPresent(this::warmUp);
+    return new LocalSetup(home, owner, consent, device, trainer, Optional.of(data), export);
+  }
+
+  void openNoiseQuestion() {
+    if (data.flatMap(LocalDataSource::usable)
+        .filter(rows -> rows.kind().getsNoiseByDefault())
+        .isPresent()) {
+      home.openNoiseQuestion();
+    }
+  }
+
+  /**
+   * Notes whether data.yaml declares that the rows describe no people, which the owner must
+   * confirm. While the data are unreadable, an earlier confirmation is kept.
+   */
+  void noteDeclaration() {
+    if (data.isEmpty()) {
+      home.noteDeclaration(false);
+    }
+    data.flatMap(LocalDataSource::usable)
+        .ifPresent(rows -> home.noteDeclaration(rows.grouping().describesNoPeople()));
+  }
+
+  private static boolean ownsProcess() {
+    return System.getProperty("coppice.launcher") != null;
+  }
+
+  private void warmUp(Dataset data) {
+    boolean forImages = data.height() * data.width() > 1; // signals need the same kernels
+    if (ownsProcess()) {
+      device.warmUp(forImages);
+    } else {
+      WarmUp.ahead(forImages); // other networks of the program must keep their kernels
+    }
+  }
+}

@@ -1,0 +1,69 @@
+package io.coppice.partner;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerHome;
+import java.time.LocalDate;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Passes events to the listener, one at a time. Important ones also go into the news file, for an
+ * owner who was not watching. Thread-safe.
+ */
+final class OwnerMessages implements Notifier {
+
+  private static final int NEWS_LINES = 12;
+
+  private final PartnerHome home;
+  private final Consumer<PartnerEvent> listener;
+  private volatile boolean keepsNews;
+
+  OwnerMessages(PartnerHome home, Consumer<PartnerEvent> listener) {
+    this.home = home;
+    this.listener = listener;
+  }
+
+  /** Call it after start-up, whose messages repeat each time and would displace the real news. */
+  void startKeepingNews() {
+    keepsNews = true;
+  }
+
+  @Override
+  public void accept(Diagnostic line) {
+    tell(new PartnerEvent.Notice(line));
+  }
+
+  /** Tells something that matters only now, and so stays out of the news file. */
+  synchronized void mention(String line) {
+    listener.accept(new PartnerEvent.Notice(line));
+  }
+
+  void detail(String line) {
+    tell(new PartnerEvent.Detail(line));
+  }
+
+  synchronized void tell(PartnerEvent event) {
+    listener.accept(event);
+    if (event.isImportant() && keepsNews) {
+      try {
+        addNews(event);
+      } catch (UserError e) { // a full disk must not stop the caller, which may be erasing rows
+        LoggerFactory.getLogger(PartnerNode.class).warn(e.getMessage());
+      }
+    }
+  }
+
+  private void addNews(PartnerEvent event) {
+    List<String> news = new ArrayList<>(home.lines(PartnerHome.NEWS));
+    news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + event.text());
+    home.write(
+        PartnerHome.NEWS,
+        "What happened last.",
+        news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
+  }
+}
