@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -58,6 +59,13 @@ public final class TrainerResult {
       KeeperService keeper,
       Notifier say) {}
 
+  /** The runs that agent and keeper work on, and those that they refuse. */
+  private record Activity(
+      Set<String> training,
+      Map<String, RefusedException> refusedByAgent,
+      Set<String> keeping,
+      List<String> refusedByKeeper) {}
+
   private final Parts partner;
   private final EventLog log;
   private final Optional<String> wanted;
@@ -65,7 +73,7 @@ public final class TrainerResult {
   private final Set<TrainingPlan> givenUp = new HashSet<>();
   private final Set<Diagnostic> told = new HashSet<>();
 
-  private List<?> lookedAt = List.of();
+  private Optional<Activity> lookedAt = Optional.empty();
   private long newsSeen = -1;
   private Instant lastLook = Instant.EPOCH;
 
@@ -91,7 +99,7 @@ public final class TrainerResult {
       return hasNews() && isDone(TrainingPlans.all(log));
     } catch (RelayException | UnreadableLogException e) {
       sayOnce(UserError.sentence(e));
-      lookedAt = List.of();
+      lookedAt = Optional.empty();
       Thread.sleep(PAUSE);
       return false;
     }
@@ -109,12 +117,9 @@ public final class TrainerResult {
   /** Each round is news at the relay, so that counts only while the agent cannot tell the end. */
   private boolean hasNews() {
     Set<String> training = partner.agent.activeRunIds();
-    List<?> now =
-        List.of(
-            training,
-            partner.agent.refusals(),
-            partner.keeper.activeRunIds(),
-            partner.keeper.faults());
+    Set<String> keeping = partner.keeper.activeRunIds();
+    List<String> refused = keeping.stream().filter(partner.keeper::refuses).sorted().toList();
+    Activity now = new Activity(training, partner.agent.refusals(), keeping, refused);
     boolean watchesLog =
         weights.isPresent()
             || failure.isPresent()
@@ -122,10 +127,10 @@ public final class TrainerResult {
             || wanted.filter(id -> !training.contains(id)).isPresent();
     long news = RelayTransport.of(log.cluster()).news();
     boolean isDue = watchesLog && news != newsSeen && lastLook.plus(PAUSE).isBefore(Instant.now());
-    if (now.equals(lookedAt) && !isDue) {
+    if (lookedAt.equals(Optional.of(now)) && !isDue) {
       return false;
     }
-    lookedAt = now;
+    lookedAt = Optional.of(now);
     newsSeen = news;
     lastLook = Instant.now();
     return true;
