@@ -7,7 +7,7 @@ import io.coppice.common.random.SplitMix64;
 /**
  * The endless order in which an agent uses its samples: one permutation of all samples after
  * another. A round takes the next {@code steps x batchSize}. So an epoch may end within a batch,
- * and an agent with few samples may use some twice in a round, as in the authors' code.
+ * and an agent with few samples may use some twice in a round, as in the code of PruneFL's authors.
  *
  * <p>There is no state: after a restart an agent gets the same batches. Epoch e is {@link
  * SplitMix64#permutation} with {@code SplitMix64.seed(seed, SplitMix64.seed(agent), e)}.

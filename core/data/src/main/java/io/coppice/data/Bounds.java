@@ -4,7 +4,7 @@ import java.util.Optional;
 import java.util.function.IntToDoubleFunction;
 
 /**
- * Limits for the values of one input.
+ * The range to which the values of one network input are clipped.
  *
  * @param high at least {@code low}
  */
@@ -13,7 +13,8 @@ public record Bounds(float low, float high) {
   public static final Bounds NONE = new Bounds(Float.NEGATIVE_INFINITY, Float.POSITIVE_INFINITY);
 
   /**
-   * The widest bounds that five people reach on each side; empty if fewer have a value.
+   * The range from the fifth-lowest to the fifth-highest person's value, so that it reveals no
+   * individual's extreme. Empty if fewer than five people have a value.
    *
    * @param values by index of {@code persons}; NaN for a missing one
    */
@@ -28,12 +29,18 @@ public record Bounds(float low, float high) {
     return finder.find();
   }
 
-  /** NaN counts as 0, because a crafted scaling can turn a single value into it. */
+  /**
+   * Clips a value. NaN counts as 0, because a malicious run could choose a scaling that turns one
+   * person's value into NaN.
+   */
   float clamp(float value) {
     return Math.clamp(Float.isNaN(value) ? 0 : value, low, high);
   }
 
-  /** Three times as wide. Values beyond these are wild: one alone could set a deviation. */
+  /**
+   * Returns bounds three times as wide. Values beyond them are outliers: a single one could
+   * dominate the standard deviation.
+   */
   public Bounds widened() {
     float span = high > low ? high - low : 0;
     return new Bounds(low - span, high + span);
@@ -44,7 +51,7 @@ public record Bounds(float low, float high) {
     return new Bounds(Math.min(low, -size), Math.max(high, size));
   }
 
-  /** Finds the widest bounds that five people reach on each side (winsorising). */
+  /** Finds the values of the fifth-lowest and fifth-highest person in one pass, for winsorising. */
   static final class Finder {
 
     private final Top highest = new Top();

@@ -18,7 +18,7 @@ public final class DataFiles {
 
   private DataFiles() {}
 
-  /** The entries of a directory, sorted by name, without hidden files and those of open ones. */
+  /** The entries of a directory, sorted by name, without hidden files and Office's lock files. */
   public static List<Path> children(Path directory) {
     return entries(directory).stream()
         .filter(child -> !child.getFileName().toString().matches("(\\.|~\\$).*"))
@@ -56,12 +56,14 @@ public final class DataFiles {
     }
   }
 
-  /** Refuses a few megabytes that would keep a reader busy for minutes. */
+  /**
+   * Decompresses gzip, but refuses a decompression bomb that would keep a reader busy for minutes.
+   */
   private static final class Unpacked extends GZIPInputStream {
 
     private static final long MAX_SAFE_BYTES = 500_000_000;
 
-    /** Repeated rows. Real tables become up to fifty times as long. */
+    /** The largest allowed compression ratio. Real tables with repeated rows reach about 50. */
     private static final int MAX_TIMES = 100;
 
     private final Path file;
@@ -90,7 +92,7 @@ public final class DataFiles {
   /**
    * Reads the rest of a stream, which must be as long as its header says.
    *
-   * @param where what the user calls it
+   * @param where names the file in error messages
    */
   public static byte[] rest(InputStream in, String where, double size) throws IOException {
     checkSize(where, size);

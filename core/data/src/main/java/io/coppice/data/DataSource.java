@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Data at a path that was not read yet.
+ * A data set that was found on disk, and is read only on demand.
  *
  * @param train reads the training data, or everything if there is no test data
  * @param test reads the test data
@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 public record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
 
   /**
-   * Samples without classes. They can only be predicted.
+   * A source of unlabelled samples, which can be used only for prediction.
    *
    * @param problem why nobody can train on them
    */

@@ -29,9 +29,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * How all agents of a run prepare their data: the numbers of the classes, the columns of a table in
- * the order of the network's inputs, and their scaling. No agent can derive it from its own data.
- * {@link Dataset#preprocess} obeys it.
+ * The preprocessing that all agents of a run share: class indices, the table's columns in input
+ * order, and their scaling. It is part of the run's definition, because agents would each derive a
+ * different one from their own data. {@link Dataset#preprocess} applies it.
  *
  * <p>Its JSON is the group {@code data} in a run's file, and the metadata of a model's file.
  *
@@ -39,13 +39,13 @@ import java.util.stream.IntStream;
  * @param classes their names, in the order of the network's outputs; empty to predict a number
  * @param shares how frequent each class is; empty if unknown
  * @param columns of a table; empty for images and arrays
- * @param ignored columns that no agent uses; only for people
+ * @param ignored columns that no agent uses; for information only
  * @param means of images and arrays, one per channel; empty if nothing is scaled
- * @param deviations as many as {@code means}, not 0
+ * @param deviations standard deviations, as many as {@code means}, not 0
  * @param leftOut an agent whose data has a larger share of unusable samples does not take part;
- *     null: the usual one
- * @param pictures their size, colours and proportions; empty for the usual ones
- * @param target the number to predict; empty for a class
+ *     null for the default
+ * @param pictures size, colours and aspect ratio of images; empty for the defaults
+ * @param target the regression target; empty for classification
  * @param labelGaps cells of the label that mean a missing value; their rows are skipped
  * @param interval the time between two rows of a window: seconds for dates, else in the unit of the
  *     time column. Empty if it is unknown or irregular
@@ -65,10 +65,10 @@ public record DataSpec(
     @JsonProperty("label-gaps") List<String> labelGaps,
     Optional<Double> interval) {
 
-  /** Usual limit for the share of unusable samples. */
+  /** Default limit for the share of unusable samples. */
   public static final double DEFAULT_LEFT_OUT = 0.05;
 
-  /** A length in characters. */
+  /** The longest allowed name of a class, column or unit. */
   public static final int MAX_NAME_CHARS = 200;
 
   private static final ObjectMapper JSON =
@@ -159,14 +159,13 @@ public record DataSpec(
     return ofClasses(IntStream.range(0, classes).mapToObj(String::valueOf).toList());
   }
 
-  /** For a table, still without classes or a number to predict. */
+  /** For a table whose classes or regression target will be added later. */
   public static DataSpec ofColumns(
       Optional<String> label, List<Feature> columns, List<String> ignored) {
     return new DataSpec(
         label, null, null, columns, ignored, null, null, null, null, null, null, null);
   }
 
-  /** For a table. */
   public static DataSpec ofTable(
       Optional<String> label, List<String> classes, List<Feature> columns) {
     return new DataSpec(
@@ -242,13 +241,14 @@ public record DataSpec(
     return withColumns(raw).scaledBy(new PixelScaling(List.of(), List.of()));
   }
 
-  /** Returns a copy with one input for each column of numbers. */
+  /** Returns a copy without piecewise-linear encoding, so that each numeric column is one input. */
   public DataSpec withoutRamps() {
     return withRamps(_ -> Optional.empty());
   }
 
   /**
-   * Returns a copy in which scaled numbers without ramps end at three deviations from their mean.
+   * Returns a copy that clips standardised columns at three standard deviations from their mean.
+   * Columns with a piecewise-linear encoding are bounded already.
    */
   public DataSpec bounded() {
     return withRamps(
@@ -259,8 +259,8 @@ public record DataSpec(
   }
 
   /**
-   * Returns a copy in which each column with ramps also has a linear input, if a number is
-   * predicted.
+   * Returns a copy in which, for regression, each piecewise-linear column also has its standardised
+   * value as an input.
    */
   public DataSpec withLinearInputs() {
     return withRamps(n -> n.ramps().map(ramps -> ramps.withLinear(target.isPresent())));
@@ -302,7 +302,7 @@ public record DataSpec(
         });
   }
 
-  /** Returns a copy that predicts a number instead of classes. */
+  /** Returns a copy for regression instead of classification. */
   public DataSpec predicting(Target number) {
     return with(List.of(), List.of()).edited(copy -> copy.target = Optional.of(number));
   }
@@ -347,7 +347,7 @@ public record DataSpec(
     return target.isEmpty() && classes.equals(numbered(classes.size()).classes());
   }
 
-  /** What happens to images with other proportions than the network's input. */
+  /** How images are resized if their aspect ratio differs from the network's input. */
   public ImageFit imageFit() {
     return pictures.map(ImageFormat::fit).orElse(ImageFit.CROP);
   }
@@ -367,7 +367,7 @@ public record DataSpec(
     return new PixelScaling(means, deviations);
   }
 
-  /** Names for a message; only the first of many. */
+  /** Joins names for a message, and shortens a long list. */
   public static String listed(List<String> names) {
     return names.size() <= 12
         ? String.join(", ", names)

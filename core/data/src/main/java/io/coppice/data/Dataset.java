@@ -29,7 +29,8 @@ import java.util.stream.Stream;
  * <p>Values are in the order channel, row, column. The pixels of an image are in [0, 1], or
  * normalised by channel. A feature of a table is a channel of one value.
  *
- * <p>Files name classes and columns. A run numbers and scales them: {@link #preprocess}.
+ * <p>A data set starts with raw values and class names. {@link #preprocess} turns them into the
+ * inputs and class indices of one run.
  */
 public final class Dataset {
 
@@ -41,13 +42,13 @@ public final class Dataset {
   private final Labels labels;
   private final SampleGroups people;
 
-  /** Indices of this view's images. Null for all images. */
+  /** Indices of this view's samples. Null for all samples. */
   private final int[] view;
 
   private final List<Diagnostic> notes;
 
   /**
-   * The size of a data set's images, and its number of classes.
+   * The size of a data set's samples, and its number of classes.
    *
    * @param channels 1 for grey, 3 for red, green, blue
    * @param height rows
@@ -62,7 +63,7 @@ public final class Dataset {
           Collections.min(all) >= 1, "The shape is %s; each number must be at least 1.", all);
     }
 
-    /** Values in an image. */
+    /** The number of values in a sample. */
     public int sampleSize() {
       return channels * height * width;
     }
@@ -144,7 +145,7 @@ public final class Dataset {
     return shape.width();
   }
 
-  /** Values in an image: channels x height x width. */
+  /** The number of values in a sample: channels x height x width. */
   public int sampleSize() {
     return shape.sampleSize();
   }
@@ -164,16 +165,17 @@ public final class Dataset {
   }
 
   /**
-   * An image's label.
+   * A sample's class index.
    *
-   * @throws IndexOutOfBoundsException if there is no such image
+   * @throws IndexOutOfBoundsException if there is no such sample
    */
   public int label(int index) {
     return (int) targetValue(index);
   }
 
   /**
-   * What a network should answer: the number of the class, or a scaled number ({@link #target}).
+   * A sample's training target: its class index, or for regression its standardised {@link
+   * #target}.
    *
    * @throws IndexOutOfBoundsException if there is no such sample
    */
@@ -181,23 +183,24 @@ public final class Dataset {
     return labels.targetValue(position(index));
   }
 
-  /** What people call a sample: the file of an image, else its position from 0. */
+  /** A sample's name in messages: the file of an image, else its position from 0. */
   public String name(int index) {
     return samples.name(position(index));
   }
 
   /**
-   * Whom the minimum sizes of a run without noise count: the {@link #subject}, or the sample itself
-   * if the owner has declared that the data describe no people.
+   * Identifies a sample's person, for privacy rules that require a minimum number of people. That
+   * is its {@link #subject}, or a hash of its values if the owner has declared that the data
+   * describe no people.
    */
   public long person(int sample) {
     return people.person(position(sample));
   }
 
   /**
-   * A hash that is equal for the samples of one person or machine. It comes from the column that
-   * names them, else from the sample's content. Names are easy to guess from it, so it must stay on
-   * this machine.
+   * A hash that is equal for all samples of one person or machine. It comes from the identifier
+   * column, else from the sample's content. It must never be sent, because identifiers are easy to
+   * guess from it.
    */
   public long subject(int sample) {
     return people.subject(position(sample));
@@ -214,8 +217,9 @@ public final class Dataset {
   }
 
   /**
-   * The samples of each record: all with the same name, or a single one. Equal samples without a
-   * name stay apart, because they may be of different people.
+   * Groups the sample indices into records, the units that differential privacy protects. Samples
+   * with the same identifier form one record. Each sample without one is its own record, because
+   * equal samples may come from different people.
    */
   public int[][] records() {
     return recordIds().groups();
@@ -236,7 +240,7 @@ public final class Dataset {
     return new DenseIds(ids, count);
   }
 
-  /** Whether a column names the {@link #subject} of a sample. */
+  /** Whether a sample has an identifier for its {@link #subject}. */
   public boolean isNamed(int sample) {
     return people.isNamed(position(sample));
   }
@@ -246,12 +250,14 @@ public final class Dataset {
     return people;
   }
 
-  /** The column that names people. */
+  /** The column that identifies people. */
   public Optional<String> personColumn() {
     return people.column();
   }
 
-  /** Who counts as one of the {@link #people}, as sentences to append; empty without names. */
+  /**
+   * Sentences for the end of a message that explain how {@link #people} are counted; may be empty.
+   */
   public String aboutPeople() {
     if (people.column().isEmpty() || people.describesNoPeople()) {
       return people.hasCrops() ? " All crops of one photo or track count as one." : "";
@@ -278,7 +284,9 @@ public final class Dataset {
         records);
   }
 
-  /** The samples in groups that must stay together when the data is divided. */
+  /**
+   * Groups of related samples that a split must not separate, because that would leak test data.
+   */
   public int[][] groups() {
     int[] groups = people.groups();
     return groupedBy(sample -> groups[position(sample)]);
@@ -289,12 +297,12 @@ public final class Dataset {
     return DenseIds.of(size(), key::applyAsInt).groups();
   }
 
-  /** What a person should know about how these samples are divided and tested. */
+  /** Notes for the user on how these samples are split, and on their overlap with the test data. */
   public List<Diagnostic> notesOnDividing(Dataset test) {
     return people.notes(test.people);
   }
 
-  /** Whether it is known what a network should answer. */
+  /** Whether a sample has a usable label: a class that the run knows, or a regression target. */
   public boolean isKnown(int index) {
     return labels.isKnown(position(index));
   }
@@ -304,18 +312,18 @@ public final class Dataset {
     return labels.weight(position(index));
   }
 
-  /** The number to predict; empty if it is a class. */
+  /** The regression target; empty for classification. */
   public Optional<Target> target() {
     return labels.target();
   }
 
-  /** The name of an image's class in the files; empty if it has none. */
+  /** The name of a sample's class in the files; empty if it has none. */
   public String className(int index) {
     return labels.name(position(index));
   }
 
   /**
-   * Rows of a table's files that are no samples, by position from 0. None for other data, and for
+   * Rows of a table's files that were skipped, by position from 0. None for other data, and for
    * windows of several rows.
    */
   public BitSet leftOutRows() {
@@ -327,7 +335,7 @@ public final class Dataset {
     return IntStream.range(0, size()).mapToObj(this::className).collect(Collectors.toSet());
   }
 
-  /** The source, which counts samples by {@link #position}. */
+  /** The underlying values, indexed by {@link #position}. */
   public Samples samples() {
     return samples;
   }
@@ -342,8 +350,9 @@ public final class Dataset {
   }
 
   /**
-   * For each sample, the first one of its record, because those are not independent. With fewer
-   * than five records, as from three machines, each sample counts.
+   * A cluster id for each sample, equal within one of the {@link #records}, whose samples are not
+   * independent. With fewer than five records, as from three machines, each sample is its own
+   * cluster.
    */
   public long[] clusters() {
     DenseIds records = recordIds();
@@ -354,7 +363,10 @@ public final class Dataset {
     return clusters;
   }
 
-  /** For each sample, whom a published figure would rest on. Machines need no protection. */
+  /**
+   * An id for each sample, to count the people behind a published statistic. If the data describe
+   * no people, each sample has its own id.
+   */
   public long[] sources() {
     return people.describesNoPeople() ? LongStream.range(0, size()).toArray() : clusters();
   }
@@ -369,12 +381,12 @@ public final class Dataset {
     return new Dataset(changed, values, answers, people, view, notes);
   }
 
-  /** Whether a run may want these in another size and other colours. */
+  /** Whether the samples are images that can be converted to another size and colour mode. */
   public boolean areResizable() {
     return samples.areResizable();
   }
 
-  /** What a person should know about these data, such as what was left out. */
+  /** Notes and warnings for the user about these data, such as skipped rows. */
   public List<Diagnostic> notes() {
     return notes;
   }
@@ -391,18 +403,18 @@ public final class Dataset {
   }
 
   /**
-   * Writes an image's {@link #sampleSize} values in the order channel, row, column.
+   * Writes a sample's {@link #sampleSize} values in the order channel, row, column.
    *
    * @param target takes the values from index {@code offset} on
-   * @throws IndexOutOfBoundsException if there is no such image, or {@code target} is too short
+   * @throws IndexOutOfBoundsException if there is no such sample, or {@code target} is too short
    */
   public void copySample(int index, float[] target, int offset) {
     samples.copy(position(index), target, offset);
   }
 
   /**
-   * Returns these fitted samples for training only. A small table then encodes each row once,
-   * because that takes longer than a pruned network needs to learn from it.
+   * Returns a copy of preprocessed data that caches the encoded rows of a small table, for training
+   * only. Encoding a row takes longer than a pruned network needs to train on it.
    */
   public Dataset cached() {
     long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * sampleSize());
@@ -429,9 +441,9 @@ public final class Dataset {
   }
 
   /**
-   * A view of some images in the given order. An image may occur more than once.
+   * A view of some samples in the given order. A sample may occur more than once.
    *
-   * @throws IndexOutOfBoundsException if there is no such image
+   * @throws IndexOutOfBoundsException if there is no such sample
    */
   public Dataset subset(int[] indices) {
     int[] chosen = Arrays.stream(indices).map(this::position).toArray();
@@ -444,14 +456,14 @@ public final class Dataset {
     return kept.length == size() ? this : subset(kept);
   }
 
-  /** Whether a sample must add nothing to a sum. */
+  /** Whether a sample must contribute nothing to an update, as when its privacy budget is spent. */
   public boolean isWithheld(int index) {
     return labels.withheld().get(position(index));
   }
 
   /**
-   * Returns a copy of these fitted samples in which the chosen indexes are {@linkplain #isWithheld
-   * withheld}, and lose their label.
+   * Returns a copy of these preprocessed samples in which the chosen indexes are {@linkplain
+   * #isWithheld withheld}, and lose their label.
    */
   public Dataset withholding(IntPredicate isChosen) {
     int[] positions = IntStream.range(0, size()).filter(isChosen).map(this::position).toArray();
@@ -473,7 +485,7 @@ public final class Dataset {
   }
 
   /**
-   * Returns a copy whose labels are numbers to predict.
+   * Returns a copy whose labels are regression targets.
    *
    * @throws DataFormatException if a label is not a number
    */
@@ -491,8 +503,8 @@ public final class Dataset {
   }
 
   /**
-   * The samples as a network takes them, as far as possible: images in its size and colours,
-   * signals with one channel after the other.
+   * Adapts the samples to a network's input shape where possible: resizes images, converts their
+   * colours, and transposes signals to channels first.
    */
   public Dataset shaped(io.coppice.engine.nn.Shape input, ImageFit fit) {
     if (kind().hasColumnNames() && input.height() > 1) {
@@ -509,7 +521,7 @@ public final class Dataset {
   /**
    * The samples that have a class.
    *
-   * @throws DataFormatException if nobody knows the classes
+   * @throws DataFormatException if the data have no labels
    */
   public Dataset labelled() {
     return where(i -> labels.isLabelled(position(i)));
@@ -526,12 +538,13 @@ public final class Dataset {
   }
 
   /**
-   * Preprocesses the data for a private run, whose operator may craft the definition. The run's
-   * label does not change who the people are. Unknown classes have the default limit or none,
-   * because a refusal at any other limit would tell their share.
+   * Preprocesses the data for a run with secure aggregation, whose operator may be malicious. Its
+   * choice of label cannot change which rows count as one person. The allowed share of unknown
+   * classes is the default or unlimited, because refusals at chosen limits would reveal the true
+   * share.
    *
    * @throws DataFormatException as {@link #preprocess(DataSpec)}, or if the run reads a column that
-   *     names people
+   *     identifies people
    */
   public Dataset preprocessPrivately(DataSpec spec, io.coppice.engine.nn.Shape input) {
     Dataset all = preprocessAll(spec, input);
@@ -541,7 +554,10 @@ public final class Dataset {
     return all.labelled();
   }
 
-  /** Rare classes do not count: a refusal would tell that somebody has one. */
+  /**
+   * Fails if too many samples have a class that the run lacks. Rare classes are ignored, because
+   * the failure would reveal that somebody has one.
+   */
   private void checkClasses(DataSpec spec) {
     Dataset own = with(samples, labelledBy(spec).labels.numberedAs(spec.classes())).labelled();
     Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
@@ -553,8 +569,8 @@ public final class Dataset {
    * Preprocesses the data for differential privacy, where no record may cause a failure or change
    * another record. All samples stay, also those that are not {@linkplain #isKnown known}.
    *
-   * @throws DataFormatException if a column is missing or names people, or a row is in samples of
-   *     several records
+   * @throws DataFormatException if a column is missing or identifies people, or a row is in samples
+   *     of several records
    */
   public Dataset preprocessByRecord(DataSpec spec, io.coppice.engine.nn.Shape input) {
     people.checkWindows();
@@ -598,7 +614,7 @@ public final class Dataset {
         .known(spec, spec.leftOut(), all.samples);
   }
 
-  /** Says how many of all samples these lack, and why. */
+  /** Adds a warning that says how many samples of {@code all} were skipped, and why. */
   Dataset counting(Dataset all, String reason) {
     Diagnostic note =
         Diagnostic.warning(
@@ -695,7 +711,7 @@ public final class Dataset {
   }
 
   /**
-   * The share of each class in these samples, with few digits, because people copy them. A class of
+   * The share of each class, rounded because users copy it into files. For privacy, a class of
    * fewer than five people counts as five samples, also in the total.
    */
   public List<Double> shares(List<String> classes) {
@@ -707,7 +723,9 @@ public final class Dataset {
     return names.stream().map(name -> Moments.rounded(counts.get(name) / total, 3)).toList();
   }
 
-  /** Where a sample is among all that were read. Subsets and fitted data keep it. */
+  /**
+   * A sample's index in the whole data set as it was read. Subsets and preprocessing preserve it.
+   */
   public int position(int index) {
     Objects.checkIndex(index, size());
     return view == null ? index : view[index];

@@ -15,7 +15,10 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.function.Predicate;
 
-/** A column that a network gets, and how its cells become inputs. The same for all agents. */
+/**
+ * A table column that the network uses, and how its cells are encoded as inputs. It is the same for
+ * all agents.
+ */
 @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
 @JsonSubTypes({
   @JsonSubTypes.Type(name = "number", value = Feature.Number.class),
@@ -30,7 +33,9 @@ public sealed interface Feature {
   /** Number of inputs that it becomes. */
   int inputs();
 
-  /** Whether it rests on a statement about the column, and not on its figures. */
+  /**
+   * Whether its encoding comes from a declaration, such as a schema, and not from its statistics.
+   */
   boolean declared();
 
   /** Returns this column without scaling of its numbers. */
@@ -55,15 +60,16 @@ public sealed interface Feature {
   }
 
   /**
-   * A column of numbers. Without ramps it is one input, {@code (value - mean) / deviation}. With
-   * them, that input is optional, and follows the ramps.
+   * A numeric column. By default it is one input, {@code (value - mean) / deviation}. With a {@link
+   * PiecewiseLinearEncoding}, each bin ("ramp") is an input, and the standardised value is an
+   * optional further one.
    *
    * @param deviation above 0
-   * @param fill what a missing value counts as; empty for the mean of each input
+   * @param fill the value imputed for a missing one; empty for the mean of each input
    * @param gaps numbers that mean a missing value
    * @param declared whether only its range is known, which the outer knots give
    * @param range the lowest and highest value that the schema expects, for warnings; may be empty
-   * @param unit for people; may be empty
+   * @param unit for display only; may be empty
    */
   record Number(
       String name,
@@ -129,7 +135,7 @@ public sealed interface Feature {
       this(name, mean, deviation, fill, Optional.empty());
     }
 
-    /** Without a deviation, numbers are not divided. */
+    /** Reads JSON, where the standard deviation defaults to 1. */
     @JsonCreator
     static Number read(
         @JsonProperty("name") String name,
@@ -153,7 +159,9 @@ public sealed interface Feature {
           unit);
     }
 
-    /** Returns a copy with other ramps; without any, the column is one input. */
+    /**
+     * Returns a copy with another piecewise-linear encoding; without one, the column is one input.
+     */
     public Number with(Optional<PiecewiseLinearEncoding> other) {
       return new Number(name, mean, deviation, fill, other, gaps, declared, range, unit);
     }
@@ -181,13 +189,15 @@ public sealed interface Feature {
       return new Number(name, mean, deviation, fill, ramps, gaps, declared, range, other);
     }
 
-    /** Returns a copy with the gaps, the range and the unit that a schema has stated. */
+    /**
+     * Returns a copy with the missing-value codes, the range and the unit that a schema has stated.
+     */
     public Number describedAs(Number stated) {
       return new Number(
           name, mean, deviation, fill, ramps, stated.gaps, declared, stated.range, stated.unit);
     }
 
-    /** Whether its knots come from counted values, and not from its range alone. */
+    /** Whether its bin edges are quantiles of the data, and not evenly spaced over its range. */
     public boolean hasQuantiles() {
       return ramps.isPresent()
           && (range.isEmpty()
@@ -202,7 +212,7 @@ public sealed interface Feature {
       return new Number(name, mean, deviation, fill, ramps, codes, declared, range, unit);
     }
 
-    /** What a cell means: NaN if it is one of the gaps. */
+    /** Returns the cell's value, or NaN if it is a code for a missing value. */
     public float value(float cell) {
       for (double code : gaps) {
         if (cell == (float) code) {
@@ -222,13 +232,13 @@ public sealed interface Feature {
       return new Number(name, 0, 1, OptionalDouble.of(filling())).describedAs(this);
     }
 
-    /** Whether mean and deviation say something about the column. */
+    /** Whether mean and standard deviation differ from the neutral 0 and 1. */
     @JsonIgnore
     public boolean isScaled() {
       return mean != 0 || deviation != 1;
     }
 
-    /** What a missing value counts as. */
+    /** The value that is imputed for a missing one. */
     public double filling() {
       return fill.orElse(mean);
     }
@@ -255,8 +265,8 @@ public sealed interface Feature {
     }
 
     /**
-     * Twice the standardised value, so that it learns faster than the ramps. It ends at 15
-     * deviations.
+     * Twice the standardised value, so that its weights learn faster than those of the bins. It is
+     * clipped at 15 standard deviations.
      */
     private Input linearInput() {
       return new Input(
@@ -270,8 +280,8 @@ public sealed interface Feature {
   }
 
   /**
-   * A column of words: one input of 0 or 1 for each value, and one more for missing values and all
-   * other words.
+   * A categorical column, one-hot encoded. One further input stands for missing values and all
+   * unlisted categories.
    *
    * @param gaps words that mean a missing value, unless they are among the values
    * @param declared whether a schema lists it, or its numbers are codes

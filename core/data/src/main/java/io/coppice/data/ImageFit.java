@@ -1,11 +1,11 @@
 package io.coppice.data;
 
-/** What happens to images of another shape than a run wants. */
+/** How an image is resized if its aspect ratio differs from the network's input. */
 public enum ImageFit {
-  /** Cuts off what is too long, the same on both sides. */
+  /** Crops the centre. */
   CROP,
   /** Adds black bars. */
   PAD,
-  /** Changes the proportions. */
+  /** Changes the aspect ratio. */
   STRETCH
 }

@@ -4,11 +4,11 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 
 /**
- * What agents make of all images.
+ * The size and colour mode to which all agents convert their images.
  *
  * @param size height and width; empty if the network decides
- * @param colours with that size; null: rgb
- * @param fit what happens to images with other proportions; null: crop
+ * @param colours used together with {@code size}; null for RGB
+ * @param fit what happens to images with another aspect ratio; null to crop
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record ImageFormat(List<Integer> size, Colours colours, ImageFit fit) {

@@ -21,18 +21,18 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The classes of samples. Files name classes, and the run numbers them. An agent that lacks a class
- * would number the others differently.
+ * The labels of a data set. Files give class names, and the run assigns the class indices, because
+ * an agent that lacks a class would number the others differently.
  *
- * <p>If a run predicts a number, these are the different numbers in the files.
+ * <p>For regression, each distinct target value is stored like a class.
  *
  * @param ids of each sample, an index into {@code classes}; {@link #NONE} if it has no class
- * @param wanted what a network should answer, by class: its number, {@link #NONE} if the run does
- *     not know it, or a scaled number
+ * @param wanted the training target of each class: its index, {@link #NONE} if the run does not
+ *     know it, or a standardised value
  * @param weights of a sample in training, by class
- * @param target present if a number is predicted
+ * @param target present for regression
  * @param problem why the classes are unknown; empty if they are known
- * @param withheld samples that must add nothing to a sum
+ * @param withheld samples that must contribute nothing to an update
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record Labels(
@@ -44,7 +44,7 @@ public record Labels(
     String problem,
     BitSet withheld) {
 
-  /** Numbers that occur in fewer samples on average are predicted as numbers, not as classes. */
+  /** Many numeric labels with fewer samples per distinct value suggest regression. */
   private static final int SAMPLES_OF_A_CLASS = 5;
 
   /** Numeric labels with up to this many distinct values may be classes. */
@@ -55,7 +55,7 @@ public record Labels(
   private static final Pattern NUMBER =
       Pattern.compile("[-+]?(\\d+\\.?\\d*|\\.\\d+)([eE][-+]?\\d{1,3})?");
 
-  /** Instead of a class or its number. */
+  /** Marks a sample without a label, or a class that the run does not know. */
   public static final int NONE = -1;
 
   /**
@@ -96,7 +96,7 @@ public record Labels(
         ids, classes, wanted, floats(wanted.length, _ -> 1), target, "", new BitSet());
   }
 
-  /** Labels of samples whose classes are unknown until somebody names their column. */
+  /** Placeholder labels for data whose label column the user has yet to choose. */
   public static Labels unknown(int samples, String problem) {
     int[] none = new int[samples];
     Arrays.fill(none, NONE);
@@ -105,7 +105,7 @@ public record Labels(
   }
 
   /**
-   * What a network should answer.
+   * A sample's class index, or its standardised regression target.
    *
    * @throws DataFormatException if the classes are unknown
    */
@@ -113,7 +113,7 @@ public record Labels(
     return isLabelled(sample) ? wanted[ids[sample]] : NONE;
   }
 
-  /** Outputs of a network for these labels alone. */
+  /** The number of network outputs that these labels need. */
   public int outputs() {
     return target.isPresent() ? 1 : Math.max(1, classes.size());
   }
@@ -138,7 +138,7 @@ public record Labels(
     return ids[sample] != NONE;
   }
 
-  /** Whether a sample has a class that the run knows, or a number. */
+  /** Whether a sample has a class that the run knows, or a regression target. */
   boolean isKnown(int sample) {
     return isLabelled(sample) && (target.isPresent() || number(sample) != NONE);
   }
@@ -148,7 +148,7 @@ public record Labels(
     return problem.isEmpty() ? this : inOrder(ids, List.of());
   }
 
-  /** Returns a copy in which these samples are withheld, and so have no label. */
+  /** Returns a copy in which these samples are excluded from updates, and so have no label. */
   Labels withholding(int[] samples) {
     int[] kept = ids.clone();
     BitSet marked = new BitSet();
@@ -205,7 +205,7 @@ public record Labels(
   }
 
   /**
-   * The labels as numbers to predict.
+   * Returns the labels as standardised regression targets.
    *
    * @throws DataFormatException if one is not a number
    */
@@ -228,7 +228,10 @@ public record Labels(
     return new Labels(ids, classes, limited, weights, target, problem, new BitSet());
   }
 
-  /** The labels that a run can use. All other samples get none, so no name makes this fail. */
+  /**
+   * Keeps the labels that a run can use, and leaves all other samples unlabelled. It never fails,
+   * because a failure would reveal something about a label.
+   */
   static Labels usableIn(DataSpec spec, int samples, IntFunction<String> names) {
     Vocabulary known = new Vocabulary(spec.classes());
     Predicate<String> isUsable = spec.target().isPresent() ? Labels::isNumber : known::contains;
@@ -245,7 +248,7 @@ public record Labels(
     return different > MAX_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
   }
 
-  /** Turns the labels into numbers to predict, if they are too many for classes. */
+  /** Turns the labels into regression targets, if they are too many for classes. */
   public Labels orNumbers() {
     boolean haveFractions =
         classes.size() > MAX_FEW_CLASSES && !names().stream().allMatch(Labels::isWhole);
@@ -258,7 +261,10 @@ public record Labels(
         Moments.target(samples.mapToDouble(i -> Double.parseDouble(name(i))).toArray()));
   }
 
-  /** Arrays have no title that tells numbered classes from a quantity. */
+  /**
+   * Warns if many integer labels are treated as classes. They may be a regression target, but
+   * arrays have no column name that would tell.
+   */
   static void noteNumbered(List<String> classes, Notes notes) {
     if (classes.size() > MAX_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
       Target scale = Moments.target(classes.stream().mapToDouble(Double::parseDouble).toArray());
@@ -272,7 +278,7 @@ public record Labels(
     }
   }
 
-  /** Warns of classes such as {@code scab|rust}, which are made of others. */
+  /** Warns of class names such as {@code scab|rust}, which suggest multi-label data. */
   static void noteCombined(List<String> classes, Notes notes) {
     Set<String> all =
         classes.stream().map(name -> String.join(" ", parts(name))).collect(Collectors.toSet());

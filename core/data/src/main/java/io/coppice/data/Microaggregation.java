@@ -12,9 +12,9 @@ import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
- * Rounds one input to values that at least five people share (microaggregation). Bounds alone are
- * not enough: the neurons of a hidden layer tell neighbouring values apart, so their sums show who
- * is the only one of an age.
+ * Rounds one input to values that at least five people share (microaggregation). Clipping alone is
+ * not enough: hidden neurons tell neighbouring values apart, so their summed updates could single
+ * out the only person of some age.
  */
 public final class Microaggregation {
 
@@ -24,7 +24,7 @@ public final class Microaggregation {
   private final float[] levels;
 
   /**
-   * @param persons of each value
+   * @param persons the person that each value belongs to
    */
   public Microaggregation(float[] values, long[] persons) {
     this(
@@ -44,7 +44,7 @@ public final class Microaggregation {
     int groups = 0;
     Set<Long> group = new HashSet<>();
     DoubleSummaryStatistics own = new DoubleSummaryStatistics();
-    // The few above the last complete group join it, but do not move it.
+    // People above the last complete group join it, but do not change its value.
     for (Map.Entry<Float, Set<Long>> value : people.entrySet()) {
       group.addAll(value.getValue());
       own.accept(value.getKey());
@@ -62,10 +62,11 @@ public final class Microaggregation {
   }
 
   /**
-   * Rounds the cells of a column so that five people share each result, also NaN for a missing
-   * value. If fewer lack a value, they get the middle level. If fewer have one, all are missing.
+   * Returns a function that rounds a column's cells, so that at least five people share each
+   * result, including NaN for a missing value. If fewer than five lack a value, they get the median
+   * group's. If fewer than five have one, all become missing.
    *
-   * @param persons of each value
+   * @param persons the person that each value belongs to
    */
   public static DoubleUnaryOperator ofCells(float[] values, long[] persons) {
     Microaggregation known = ofUsual(values, persons);
@@ -80,7 +81,7 @@ public final class Microaggregation {
     return value -> Double.isNaN(value) ? missing : known.round((float) value);
   }
 
-  /** The levels of all values but missing and wild ones. */
+  /** Groups all values except missing ones and outliers. */
   private static Microaggregation ofUsual(float[] values, long[] persons) {
     Bounds usual = Bounds.of(i -> values[i], persons).orElse(Bounds.NONE).widened();
     int[] kept =
@@ -92,9 +93,9 @@ public final class Microaggregation {
         own, Arrays.stream(kept).mapToLong(i -> persons[i]).toArray(), Bounds.NONE);
   }
 
-  /** 0 if there are fewer than five people. */
+  /** Rounds a value to that of its group; 0 if there are fewer than five people in all. */
   float round(float value) {
-    int found = Arrays.binarySearch(ends, Bounds.NONE.clamp(value) + 0f); // not -0
+    int found = Arrays.binarySearch(ends, Bounds.NONE.clamp(value) + 0f); // turns -0 into 0
     return ends.length == 0 ? 0 : levels[Math.min(found < 0 ? -found - 1 : found, ends.length - 1)];
   }
 }

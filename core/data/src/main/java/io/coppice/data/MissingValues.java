@@ -11,15 +11,17 @@ import java.util.stream.Stream;
  *
  * @param words that the owner has stated, in lower case
  * @param numbers that a table has instead of a value, such as -9999
- * @param usual the words that tools write, as far as they are no categories here
+ * @param usual default markers such as {@code n/a}, except those that are categories here
  */
 public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> usual) {
 
-  /** What tools write. A dash or 'none' may be a class, so they are not missing. */
+  /**
+   * The markers that common tools write. A dash or 'none' is not among them, as it may be a class.
+   */
   private static final Set<String> DEFAULT_WORDS =
       Set.of("?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!");
 
-  /** Words that may be classes or categories, but mean nothing in a column of numbers. */
+  /** Words that may be classes or categories, but mean a missing value in a numeric column. */
   private static final Set<String> NO_NUMBERS =
       Set.of("-", "--", "\u2013", "\u2014", ".", "..", "*", "none", "unknown", "missing", "k.a.");
 
@@ -30,13 +32,13 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
     return mayBeUsual(text) && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
   }
 
-  /** Quickly false for most cells, because they end in a digit. */
+  /** A fast pre-check for a default marker. Most cells fail it, because they end in a digit. */
   private static boolean mayBeUsual(String text) {
     return text.length() <= MAX_DEFAULT_WORD_CHARS
         && !Character.isDigit(text.charAt(text.length() - 1));
   }
 
-  /** The usual ones and others. */
+  /** The default markers, plus the user's own words and numbers. */
   public static MissingValues with(List<String> own) {
     Set<String> words = new HashSet<>();
     Set<Float> numbers = new HashSet<>();
@@ -67,7 +69,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
    * Whether a cell is a missing value.
    *
    * @param text without blanks around it
-   * @param number NaN if the text is none
+   * @param number NaN if the text is not a number
    */
   public boolean contain(String text, float number) {
     if (!Float.isNaN(number)) {
@@ -84,7 +86,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
     return contain(word, Notation.POINT.number(word));
   }
 
-  /** The codes besides the usual ones, as a definition lists them. */
+  /** The markers other than the default ones, for a run's definition. */
   public List<String> listed() {
     return Stream.concat(
             codes().stream().map(Notation::plain),
@@ -92,7 +94,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
         .toList();
   }
 
-  /** The numbers, as a model carries them. */
+  /** The numeric markers, sorted, for a model's metadata. */
   public List<Double> codes() {
     return numbers.stream()
         .filter(Float::isFinite)

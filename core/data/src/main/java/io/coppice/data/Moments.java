@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Means and deviations with few digits, because people copy them between files. */
+/**
+ * Computes means and standard deviations. They are rounded, because users copy them between files.
+ */
 public final class Moments {
 
   private static final int DIGITS = 5;
@@ -47,11 +49,11 @@ public final class Moments {
   }
 
   /**
-   * The numbers that a definition's figures may rest on: all but missing values and the wild ones
-   * of a few people.
+   * Drops missing values and the outliers of a few people, so that published statistics do not
+   * reveal them.
    *
    * @param numbers NaN for a missing value
-   * @param persons of each number
+   * @param persons the person that each number belongs to
    * @return none if fewer than five people have one
    */
   public static double[] withoutOutliers(double[] numbers, long[] persons) {
@@ -61,7 +63,7 @@ public final class Moments {
         .toArray();
   }
 
-  /** Welford's method needs one pass, and large means do not swallow the deviation. */
+  /** Uses Welford's method, which needs one pass, and is numerically stable for large means. */
   private void add(double number, long times) {
     double distance = number - mean;
     count += times;
@@ -69,20 +71,20 @@ public final class Moments {
     squares += distance * times * (number - mean);
   }
 
-  /** With the digits that matter beside the deviation, however large it is. */
+  /** The mean, rounded at the fifth significant digit of the standard deviation. */
   public double mean() {
     BigDecimal scale = BigDecimal.valueOf(deviation());
     int decimals = scale.scale() - scale.precision() + DIGITS;
     return new BigDecimal(mean).setScale(decimals, RoundingMode.HALF_EVEN).doubleValue();
   }
 
-  /** 1 for a constant feature. It has no information and becomes 0, except for rounding. */
+  /** The standard deviation; 1 for a constant feature, so that scaling does not divide by 0. */
   public double deviation() {
     double deviation = Math.sqrt(squares / count);
     return deviation > 1e-6 * Math.abs(mean) ? rounded(deviation, DIGITS) : 1;
   }
 
-  /** Scales numbers to predict to mean 0 and deviation 1. */
+  /** The scaling that standardises these regression targets. */
   public static Target target(double[] numbers) {
     Moments rounded = of(numbers);
     return new Target(rounded.mean(), rounded.deviation(), "");

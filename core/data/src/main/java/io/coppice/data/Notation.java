@@ -5,17 +5,20 @@ import java.text.Normalizer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** How a file writes numbers. Marks that are not the decimal mark separate thousands. */
+/**
+ * Whether a file writes numbers with a decimal point or a decimal comma. The other mark separates
+ * thousands.
+ */
 public enum Notation {
   POINT('.', ','),
   COMMA(',', '.');
 
   private static final String CURRENCIES = "CHF|EUR|GBP|USD";
 
-  /** Signs of money and per cent around a number do not matter. */
+  /** Currency and percent signs around a number, which are ignored. */
   private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|" + CURRENCIES + ")*";
 
-  /** No number has more characters. Searching longer texts could take hours. */
+  /** Longer cells are not parsed as numbers, because the regular expression could take hours. */
   private static final int MAX_CHARS = 100;
 
   private static final int MAX_FAST_DIGITS = 15;
@@ -45,12 +48,14 @@ public enum Notation {
                 + UNIT);
   }
 
-  /** Some systems write a letter with an accent as one character, others as two. */
+  /**
+   * Normalises to Unicode NFC, because systems write an accented letter as one character or two.
+   */
   public static String composed(String text) {
     return Normalizer.normalize(text, Normalizer.Form.NFC);
   }
 
-  /** Whether a cell starts like {@code <2.0}. */
+  /** Whether a cell starts with a comparison sign, like the detection limit {@code <2.0}. */
   public static boolean isLimit(String text) {
     return !text.isEmpty() && "<>≤≥".indexOf(text.charAt(0)) >= 0;
   }
@@ -73,18 +78,18 @@ public enum Notation {
     return plain(Moments.rounded(number, digits));
   }
 
-  /** The number in a cell; NaN if it is none. */
+  /** The number in a cell; NaN if it is not a number. */
   public float number(String text) {
     return (float) exact(text);
   }
 
-  /** The number in a cell in double precision, which times need; NaN if it is none. */
+  /** The number in a cell in double precision, which times need; NaN if it is not a number. */
   public double exact(String text) {
     double simple = simple(text);
     return Double.isNaN(simple) ? general(text) : simple;
   }
 
-  /** Most cells are digits with at most one mark. Returns NaN for all others. */
+  /** The fast path for digits with at most one decimal mark. Returns NaN for all other cells. */
   private double simple(String text) {
     boolean isNegative = !text.isEmpty() && text.charAt(0) == '-';
     long digits = 0;
@@ -116,10 +121,10 @@ public enum Notation {
     if (text.isEmpty() || text.length() > MAX_CHARS) {
       return Double.NaN;
     }
-    if (Character.isLetter(text.charAt(0)) && !startsWithCurrency(text)) { // spares the pattern
+    if (Character.isLetter(text.charAt(0)) && !startsWithCurrency(text)) { // avoids the regex
       return text.equalsIgnoreCase("true") ? 1 : text.equalsIgnoreCase("false") ? 0 : Double.NaN;
     }
-    if (text.startsWith("(") && text.endsWith(")")) { // as in accounts
+    if (text.startsWith("(") && text.endsWith(")")) { // a negative number in accounting
       return -general(text.substring(1, text.length() - 1));
     }
     Matcher parts = form.matcher(text);

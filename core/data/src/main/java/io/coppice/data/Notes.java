@@ -9,10 +9,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Collects diagnostics about data. Those that differ only in their items become one. */
+/**
+ * Collects notes and warnings about data. Those that differ only in the columns or files they list
+ * are merged.
+ */
 public final class Notes {
 
-  /** The keys have no items. */
+  /** The affected columns or files, by the diagnostic without them. */
   private final Map<Diagnostic, Set<String>> itemsByCause = new LinkedHashMap<>();
 
   public void add(Diagnostic note) {

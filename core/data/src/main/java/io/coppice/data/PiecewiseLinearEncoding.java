@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
  * @param deviation the root of the ramps' summed variances, so that each column has variance 1
  * @param marksMissing whether one more input is 1 for a missing value, and otherwise 0
  * @param linear whether the standardised value is an input, too. A long tail has only one ramp,
- *     which noisy training learns slowly
+ *     which is learned slowly under differential privacy
  */
 public record PiecewiseLinearEncoding(
     List<Double> knots,
@@ -37,7 +37,7 @@ public record PiecewiseLinearEncoding(
   /** With fewer rows for each input of a table, networks overfit. */
   private static final int ROWS_PER_INPUT = 16;
 
-  /** Euclidean length of a column's inputs. Longer ones let single rows dominate a step. */
+  /** The largest Euclidean norm of a column's inputs, so that no row dominates a gradient step. */
   private static final double MAX_NORM = 5;
 
   /**
@@ -81,13 +81,18 @@ public record PiecewiseLinearEncoding(
     return new PiecewiseLinearEncoding(knots, means, deviation, marksMissing, wanted);
   }
 
-  /** Leaves room for the deviation, so that no divisor is 0 or infinite in float32. */
+  /**
+   * Whether two knots have a distance that keeps the ramp's divisor finite and above 0 in float32.
+   */
   private static boolean areApart(double low, double high) {
     float width = (float) high - (float) low;
     return width > 1e-30 && width < 1e30;
   }
 
-  /** Inputs are longest at a knot, where the ramps before it are 1 and the others 0. */
+  /**
+   * The smallest deviation that keeps the inputs' norm within {@link #MAX_NORM}. The norm peaks at
+   * a knot, where the earlier ramps are 1 and the others 0.
+   */
   private static double leastDeviation(List<Double> means) {
     double squares = means.stream().mapToDouble(mean -> mean * mean).sum();
     double most = squares;
@@ -99,10 +104,11 @@ public record PiecewiseLinearEncoding(
   }
 
   /**
-   * Finds the ramps for a histogram; the same ones on every machine. Knots are quantiles, and five
-   * rows reach each outer one.
+   * Finds the ramps for a histogram; the same ones on every machine. Knots are quantiles, and at
+   * least five rows lie at or beyond each outer knot.
    *
-   * @param histogram rows by value. Some values become knots, so each must rest on five people
+   * @param histogram rows by value. Some values are published as knots, so at least five people
+   *     must share each
    * @param missing rows without a value
    * @param columns features of the table, at least 1; wide tables get fewer ramps for each
    * @return empty if fewer than five rows differ from the others
@@ -177,7 +183,7 @@ public record PiecewiseLinearEncoding(
     long rows = Arrays.stream(counts).sum();
     int first = indexOf(RareValueSuppression.MIN_PEOPLE, counts);
     int last = indexOf(rows + 1 - RareValueSuppression.MIN_PEOPLE, counts);
-    // A frequent value, such as 0, counts only as one ramp's rows. The others share the rest.
+    // Cap the count of a frequent value, such as 0, so that it does not take up several quantiles.
     long[] capped = counts;
     long total = rows;
     for (long before = 0; total != before; total = Arrays.stream(capped).sum()) {
@@ -193,7 +199,7 @@ public record PiecewiseLinearEncoding(
     return rounded(Arrays.stream(chosen).distinct().mapToDouble(i -> values[i]).toArray());
   }
 
-  /** The cell with the row of a rank from 1. */
+  /** The index of the histogram bin that holds the row of this rank, counted from 1. */
   private static int indexOf(long rank, long[] counts) {
     int index = 0;
     for (long seen = counts[0]; seen < rank; seen += counts[index]) {
@@ -202,7 +208,10 @@ public record PiecewiseLinearEncoding(
     return index;
   }
 
-  /** With the digits that matter beside the nearest knot, because people read and copy them. */
+  /**
+   * Rounds each knot to within 1 % of the distance to its neighbour, because users read and copy
+   * them.
+   */
   private static List<Double> rounded(double[] exact) {
     List<Double> knots = new ArrayList<>();
     for (int k = 0; k < exact.length; k++) {

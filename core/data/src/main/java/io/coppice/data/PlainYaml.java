@@ -23,10 +23,7 @@ public final class PlainYaml {
 
   private PlainYaml() {}
 
-  /**
-   * Refuses lists and groups that are repeated by name: they could contain themselves or grow to
-   * any size.
-   */
+  /** Refuses YAML aliases of collections, which could be recursive or expand to any size. */
   public static LoaderOptions options() {
     LoaderOptions options = new LoaderOptions();
     options.setMaxAliasesForCollections(0);
@@ -35,7 +32,7 @@ public final class PlainYaml {
 
   /** What is wrong with a file, without its name and without a full stop. */
   public static String problem(YAMLException e) {
-    // The parser's words mean nothing to people, and may quote the file.
+    // The parser's own messages are cryptic, and may quote the file's content.
     String found =
         e instanceof MarkedYAMLException at ? at.getContext() + at.getProblem() : e.getMessage();
     return ADVICE.stream()

@@ -5,9 +5,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * What data suggests for the definition of a run.
+ * The preprocessing that is suggested for a run, derived from data.
  *
- * @param notes what a person should know before using it, in sentences
+ * @param notes what the user should know before using it
  */
 public record Proposal(DataSpec spec, List<Diagnostic> notes) {
 

@@ -19,8 +19,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Changes an agent's samples so that no input and no output of a network belongs to fewer than five
- * people. Otherwise a weight would be theirs alone, and its public sum would show their labels.
+ * Changes an agent's samples so that at least five people share each input value and each label.
+ * Otherwise only those few would affect some weight, and the published aggregate would reveal their
+ * labels.
  */
 /*
  *  These are the usual rules of statistical disclosure control: suppress small cells, top-code
@@ -32,10 +33,10 @@ import java.util.stream.Stream;
  */
 public final class RareValueSuppression {
 
-  /** No figure of a definition, and no input of a private run, rests on fewer people. */
+  /** The fewest people behind a published statistic, or an input value under secure aggregation. */
   public static final int MIN_PEOPLE = 5;
 
-  /** Fewer samples are only a trial: any pattern in them may be chance. */
+  /** With fewer samples, statistical checks are skipped, because any pattern may be chance. */
   public static final int MIN_COUNTED = 20;
 
   /** Inputs up to this size do not make training diverge. */
@@ -48,7 +49,7 @@ public final class RareValueSuppression {
     return samples.mapToLong(persons).distinct().limit(MIN_PEOPLE).count() < MIN_PEOPLE;
   }
 
-  /** How many different people have each word. */
+  /** How many different people have each category. */
   public static Map<String, Integer> countPeople(
       int samples, IntFunction<String> words, IntToLongFunction persons) {
     IntToLongFunction pair =
@@ -61,9 +62,10 @@ public final class RareValueSuppression {
   }
 
   /**
-   * The samples for a private run without differential privacy. Their notes say what has changed.
+   * Applies all rules, for secure aggregation without differential privacy. The result's notes say
+   * what has changed.
    *
-   * @param fitted as inputs of the run's network
+   * @param fitted preprocessed for the run's network
    * @return may have fewer samples, or none
    */
   public static Dataset protect(Dataset fitted) {
@@ -81,8 +83,8 @@ public final class RareValueSuppression {
   }
 
   /**
-   * The people who count for the minimum of a private run. Ten of them may be left out by {@link
-   * #protect}. Otherwise a small site would refuse because of a rare class, and so reveal it.
+   * Counts people for a run's minimum size, including up to ten whom {@link #protect} drops.
+   * Otherwise a small site would refuse the run because of a rare class, and so reveal that class.
    */
   public static int people(Dataset fitted) {
     return Math.min(
@@ -91,10 +93,10 @@ public final class RareValueSuppression {
   }
 
   /**
-   * The samples for an open run. A definition's scaling ignores the wild values of a few people, so
-   * these could become inputs large enough to ruin the training.
+   * Clips outliers for a run without secure aggregation. The run's scaling was computed without
+   * them, so they could become inputs large enough to make training diverge.
    *
-   * @param fitted as inputs of the run's network
+   * @param fitted preprocessed for the run's network
    */
   public static Dataset clipOutliers(Dataset fitted) {
     return clipOutliers(fitted, bounds -> bounds.widened().including(MAX_SAFE_INPUT));
@@ -107,19 +109,18 @@ public final class RareValueSuppression {
   }
 
   /**
-   * Applies the rules of {@link #protect} to held-out samples. Five of them share each class, and
-   * reach each extreme target. Their inputs become values that five people share in training: among
-   * a hundred rows most values are rare, and hiding those made the error of a good model several
-   * times too high.
+   * Applies {@link #protect} to the labels of validation samples. Their inputs are rounded like the
+   * training inputs instead. Among a hundred rows most values are rare, and suppressing those would
+   * overstate a good model's error several times.
    *
-   * @param training other rows of the same fitted data, from {@link #protect}
+   * @param training other rows of the same preprocessed data, from {@link #protect}
    */
   public static Dataset protectHeldOut(Dataset heldOut, Dataset training) {
     Dataset own = protect(heldOut);
     return own.with(training.samples(), own.labels());
   }
 
-  /** Leaves nobody more samples than five people have. */
+  /** Caps each person's number of samples at that of the person with the fifth most. */
   public static Dataset withoutDominantPeople(Dataset data) {
     if (data.grouping().describesNoPeople()) {
       return data;
@@ -141,15 +142,15 @@ public final class RareValueSuppression {
     return IntStream.range(0, count).map(i -> samples[(int) ((long) i * samples.length / count)]);
   }
 
-  /** Leaving out some people can make others rare. */
+  /** Repeats until nothing changes, because dropping some people can make others rare. */
   private static Dataset withoutRareSamples(Dataset data) {
     Dataset fewer = withoutUnflagged(withoutRareClasses(data));
     return fewer.size() == data.size() ? data : withoutRareSamples(fewer);
   }
 
   /**
-   * A table may write a category as neighbouring columns of 0 and 1 (one-hot). If the frequent ones
-   * cover all but a few people, the bias minus their weights belongs to those few.
+   * Drops the few people whom no frequent column of a one-hot group covers. Otherwise the bias
+   * gradient minus the gradients of those columns would isolate them.
    */
   private static Dataset withoutUnflagged(Dataset data) {
 
@@ -192,11 +193,11 @@ public final class RareValueSuppression {
   }
 
   /**
-   * Limits each input, and the number to predict. Images stay as they are: their values are
-   * bounded, and a definition cannot address single pixels.
+   * Clips each input and the regression target. Pixels stay as they are, because they are bounded,
+   * and a run's definition cannot scale single ones.
    *
    * @param persons of each sample
-   * @param limits follow from the bounds that five people reach
+   * @param limits derives the clipping range from {@link Bounds#of}
    */
   private static Dataset clamped(
       Dataset data, long[] persons, UnaryOperator<Bounds> limits, String note) {

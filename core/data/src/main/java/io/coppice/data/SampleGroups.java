@@ -15,25 +15,28 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
- * Knows which samples belong together. Here these are the equal ones; sources with names know more.
+ * Groups the samples that a split must keep together, so that no test data leak into training. This
+ * class groups duplicates, video frames and crops; subclasses also use identifier columns.
  */
 public class SampleGroups {
 
-  /** A group may have a tenth of the samples. Larger ones cannot be divided evenly. */
+  /** A group may hold at most a tenth of the samples, because larger ones prevent an even split. */
   protected static final int MIN_GROUPS = 10;
 
-  /** The names in a column, as a hash for each sample. */
+  /** The identifiers in a column, as a hash for each sample. */
   public record Names(String title, IntToLongFunction hashes) {}
 
-  /** Frames are so alike that uneven shares are the lesser harm. */
+  /**
+   * A video clip may hold up to a quarter, because leaked frames do more harm than an uneven split.
+   */
   private static final int MIN_CLIPS = 4;
 
-  /** Which images may be frames of one video. Those have equal numbers. */
+  /** Assigns equal ids to images that may be frames of one video. */
   public interface Clips {
-    /** By the names of the files, so equal in separate test data, too. */
+    /** A clip id from the file's name, so it also matches across training and test data. */
     long name(int sample);
 
-    /** By what the images show. */
+    /** Clip ids from the similarity of the pixels. */
     IntToLongFunction scenes();
   }
 
@@ -48,10 +51,10 @@ public class SampleGroups {
   private final IntToLongFunction content;
   protected final Notes notes = new Notes();
 
-  /** For each sample, the first sample of its group. Null until somebody divides the samples. */
+  /** For each sample, the first sample of its group. Null until first needed. */
   private int[] groups;
 
-  /** Null until somebody asks. */
+  /** Computed lazily. */
   private volatile DenseIds subjects;
 
   /**
@@ -88,9 +91,9 @@ public class SampleGroups {
   }
 
   /**
-   * Makes the crops of one photo or track one person. Call it before the samples are divided.
+   * Counts the crops of one photo or tracked object as one person. Call it before any split.
    *
-   * @param found for each sample a hash of its origin; empty if it is no crop
+   * @param found for each sample a hash of its origin; empty if it is not a crop
    */
   public final void countAsOne(List<OptionalLong> found) {
     origins = found.stream().anyMatch(OptionalLong::isPresent) ? found : List.of();
@@ -112,7 +115,9 @@ public class SampleGroups {
     return origin(sample);
   }
 
-  /** Two threads may both number them, with the same result. */
+  /**
+   * Numbers the people or machines from 0. A race is harmless, as both threads get the same result.
+   */
   final DenseIds subjectIds() {
     if (subjects == null) {
       subjects = DenseIds.of(size, this::subject);
@@ -133,20 +138,20 @@ public class SampleGroups {
     return hasCrops() && origins.get(sample).isPresent();
   }
 
-  /** The column that names people. */
+  /** The column that identifies people. */
   public Optional<String> column() {
     return Optional.empty();
   }
 
   /**
-   * The column that names people, if the owner has declared that its names last. A guess never
-   * counts.
+   * The column that identifies people, if the owner has declared its values stable across exports.
+   * A guessed column is never returned.
    */
   public Optional<String> identifier() {
     return Optional.empty();
   }
 
-  /** The names to compare with a column of other data. */
+  /** The identifiers in a column, to find people who are in both training and test data. */
   protected Optional<Names> names(String title) {
     return Optional.empty();
   }
@@ -160,7 +165,10 @@ public class SampleGroups {
         "There is no column %s, because these data are not a table.", name);
   }
 
-  /** Empty without times, and if tests can have other people or machines than training. */
+  /**
+   * The samples' times, for a chronological split. Empty if there are none, or if the data can be
+   * split by person or machine instead.
+   */
   public Optional<Timeline> timeline() {
     return Optional.empty();
   }
@@ -173,7 +181,7 @@ public class SampleGroups {
   /** Calls {@link #join} for samples that differ, but belong together. */
   protected void joinRelated() {}
 
-  /** For each sample, a number that it shares with all that must stay with it. */
+  /** For each sample, the id of its group. */
   protected final synchronized int[] groups() {
     if (groups == null) {
       groups = IntStream.range(0, size).toArray();
@@ -234,7 +242,7 @@ public class SampleGroups {
     return root;
   }
 
-  /** How the samples are divided, and what separate test data has in common with them. */
+  /** Notes for the user on how the samples are grouped, and on their overlap with the test data. */
   List<Diagnostic> notes(SampleGroups test) {
     groups();
     Notes all = new Notes();

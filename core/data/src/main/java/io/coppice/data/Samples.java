@@ -12,15 +12,15 @@ import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 
 /**
- * The values of a data set in memory. Each kind of source answers for itself; the defaults suit
- * arrays.
+ * The values of a data set in memory. The default methods suit plain arrays; tables and images
+ * override them.
  */
 public interface Samples {
 
-  /** Writes an image's values to {@code target} from {@code offset} on. */
+  /** Writes a sample's values to {@code target} from {@code offset} on. */
   void copy(int sample, float[] target, int offset);
 
-  /** What people call a sample: the file of an image, else its position. */
+  /** A sample's name in messages: the file of an image, else its position. */
   default String name(int sample) {
     return String.valueOf(sample);
   }
@@ -34,7 +34,7 @@ public interface Samples {
     return Optional.empty();
   }
 
-  /** Whether a run may want these in another size and other colours. */
+  /** Whether the samples are images that can be converted to another size and colour mode. */
   default boolean areResizable() {
     return false;
   }
@@ -70,7 +70,7 @@ public interface Samples {
    * All samples with the label of a run; empty if there is no choice of labels.
    *
    * @param label its column; empty to keep the present one
-   * @param isNumber whether the run predicts a number
+   * @param isNumber whether the run is a regression
    */
   default Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
     return Optional.empty();
@@ -82,7 +82,7 @@ public interface Samples {
   }
 
   /**
-   * The label of each sample in a private run, as text.
+   * The label of each sample in a run with secure aggregation, as text.
    *
    * @throws DataFormatException if the run must not read the data like this
    */
@@ -92,9 +92,9 @@ public interface Samples {
   }
 
   /**
-   * The inputs that a run's columns make of these values.
+   * Encodes the values as network inputs, by the run's columns.
    *
-   * @param warnings takes what seems not to fit the run
+   * @param warnings collects signs that the data do not match the run
    * @throws DataFormatException if a column is missing
    */
   default Samples asInputs(DataSpec spec, Notes warnings) {
@@ -109,16 +109,16 @@ public interface Samples {
     return DataSpec.ofClasses(classes).scaledBy(defaultScaling(data));
   }
 
-  /** What people call a channel: for a table, its file and column. */
+  /** A channel's name in messages: for a table, its file and column. */
   default String channelName(int channel) {
     return "Feature " + channel + " (counted from 0)";
   }
 
   /**
-   * Ramps are bounded, so they hide another unit. This is the median of the cells behind them,
-   * which a long tail does not move.
+   * The median raw value of each column with a piecewise-linear encoding. It reveals a wrong unit,
+   * which the bounded inputs would hide.
    *
-   * @return by a column's first channel, in the run's deviations from the run's mean
+   * @return by a column's first channel, standardised with the run's mean and standard deviation
    */
   default Map<Integer, Double> mediansBehindRamps(int[] samples) {
     return Map.of();
@@ -137,14 +137,13 @@ public interface Samples {
     return List.of();
   }
 
-  /** Whether the values come from bytes of brightness. */
+  /** Whether the values are pixels. */
   default boolean areImages() {
     return false;
   }
 
   /**
-   * Returns a copy in which each word and number of a table belongs to at least five people, or to
-   * nobody.
+   * Returns a copy in which at least five people share each category and number that occurs.
    *
    * @param samples the indexes of the samples that count
    * @param persons of each of these samples
@@ -156,7 +155,8 @@ public interface Samples {
   /**
    * One byte per value, as in a file; 255 becomes 1.
    *
-   * @param defaultScaling what runs on published data usually do; empty for other images
+   * @param defaultScaling the customary normalisation of a benchmark such as CIFAR-10; empty for
+   *     other images
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> defaultScaling)
@@ -191,7 +191,7 @@ public interface Samples {
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record OfFloats(float[][] images) implements Samples {
 
-    /** An array does not say which of its dimensions are channels. */
+    /** Transposes if needed, because an array does not say which of its dimensions are channels. */
     @Override
     public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
       List<Integer> lengths = found.lengths();
@@ -224,7 +224,7 @@ public interface Samples {
     }
   }
 
-  /** Changed values in the same channels. */
+  /** A view that transforms the values of other samples, and keeps their channels. */
   interface Derived extends Samples {
     Samples source();
 
@@ -305,7 +305,7 @@ public interface Samples {
     }
   }
 
-  /** The labels that were found, and those that only a run's list tells from missing values. */
+  /** Adds labels such as {@code NA}, which were read as missing, but are classes of this run. */
   default Labels labelsOf(DataSpec spec, Labels found) {
     return found;
   }

@@ -5,10 +5,10 @@ import static io.coppice.common.Preconditions.checkArgument;
 import com.fasterxml.jackson.annotation.JsonInclude;
 
 /**
- * A number to predict. The network learns {@code (number - mean) / deviation}.
+ * The scaling of a regression target. The network learns {@code (number - mean) / deviation}.
  *
  * @param deviation above 0
- * @param unit for people; may be empty
+ * @param unit for display only; may be empty
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record Target(double mean, double deviation, String unit) {
@@ -26,7 +26,10 @@ public record Target(double mean, double deviation, String unit) {
         deviation);
   }
 
-  /** A number of which only the range is known. That range is two deviations to each side. */
+  /**
+   * A target of which only the range is known. The range is taken as the mean ± 2 standard
+   * deviations.
+   */
   public static Target ofRange(double low, double high) {
     return new Target((low + high) / 2, (high - low) / 4, "");
   }
@@ -40,7 +43,7 @@ public record Target(double mean, double deviation, String unit) {
     return (float) ((number - mean) / deviation);
   }
 
-  /** The number that an output of the network means. */
+  /** Converts a network's output back to the target's unit. */
   public double number(float output) {
     return mean + deviation * output;
   }

@@ -5,7 +5,7 @@ import java.util.function.IntToDoubleFunction;
 /**
  * When samples were recorded.
  *
- * @param column the title of the column that tells it
+ * @param column the name of the time column
  * @param times by {@link Dataset#position}; later samples have larger numbers
  * @param isAbsolute whether the times of two files can be compared
  */

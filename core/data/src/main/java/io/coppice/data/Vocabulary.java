@@ -9,12 +9,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The words of a category, or the classes of a run. Capital letters matter only between words that
- * it lists in both spellings.
+ * Maps category values or class names to indices. It ignores case, except between entries that
+ * differ only in case.
  */
 public final class Vocabulary {
 
-  // A search in a list would take a time that tells where in it the words are.
+  // Maps, because the duration of a linear search would leak which values the data contain.
   private final Map<String, Integer> exact = new LinkedHashMap<>();
   private final Map<String, Integer> folded = new HashMap<>();
 
@@ -30,7 +30,7 @@ public final class Vocabulary {
     }
   }
 
-  /** Equal for all spellings of a word. The genotypes AA, Aa and aa stay three words. */
+  /** Folds the case of a word, but keeps genotypes such as AA, Aa and aa distinct. */
   public static String folded(String word) {
     String lower = word.toLowerCase(Locale.ROOT);
     return lower.length() == 2 && lower.charAt(0) == lower.charAt(1) ? word : lower;

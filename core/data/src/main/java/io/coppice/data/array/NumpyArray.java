@@ -38,7 +38,7 @@ public final class NumpyArray {
   /**
    * Reads an array up to the end of a stream.
    *
-   * @param where what the user calls the array; every message starts with it
+   * @param where the array's name for the user; every message starts with it
    * @throws DataFormatException if it is broken or too large, or has neither numbers nor texts
    */
   NumpyArray(InputStream in, String where) throws IOException {
@@ -56,7 +56,7 @@ public final class NumpyArray {
           where, kind + type.group(3));
     }
     width = Integer.parseInt(type.group(3)) * (kind == 'U' ? 4 : 1);
-    double[] claimed = // it may claim any size
+    double[] claimed = // doubles, because a forged size could overflow
         Arrays.stream(find(SHAPE, header).group(1).split("[, L]+"))
             .filter(size -> !size.isEmpty())
             .mapToDouble(Double::parseDouble)
@@ -73,7 +73,7 @@ public final class NumpyArray {
     if (start.length < 8 || !Arrays.equals(start, 0, 6, MAGIC, 0, 6)) {
       throw new DataFormatException(where + " is not a NumPy array.");
     }
-    // Version 1 has a short, later ones an int.
+    // The header's length takes two bytes in version 1, and four in later ones.
     byte[] size = in.readNBytes(start[6] == 1 ? 2 : 4);
     ByteBuffer length = ByteBuffer.wrap(Arrays.copyOf(size, 4)).order(ByteOrder.LITTLE_ENDIAN);
     int headerLength = length.getInt();
@@ -149,7 +149,7 @@ public final class NumpyArray {
   /**
    * All elements.
    *
-   * @throws DataFormatException if they are no numbers
+   * @throws DataFormatException if they are not numbers
    */
   public double[] numbers() {
     if (!isNumeric()) {
@@ -170,7 +170,7 @@ public final class NumpyArray {
     };
   }
 
-  /** An element as a name. */
+  /** An element as text, such as a class name. */
   String text(int element) {
     if (isNumeric()) {
       return Notation.text(number(element));

@@ -16,7 +16,7 @@ import java.util.zip.ZipFile;
  * Arrays of NumPy: those of an {@code .npz} archive, or {@code .npy} files. Each is read when it is
  * needed.
  *
- * @param where what the user calls them
+ * @param where the archive or directory, for messages
  * @param names without {@code .npy}
  */
 public record NumpyArrays(Path where, List<String> names, Function<String, NumpyArray> reader) {

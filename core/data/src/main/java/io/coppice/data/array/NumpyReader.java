@@ -34,7 +34,7 @@ public final class NumpyReader {
   private static final String SAMPLES = "x|data|images?|features?|samples?|signals?|inputs?|arr_0";
   private static final String LABELS = "y|targets?|labels?|class|classes|outputs?|arr_1";
 
-  /** What the names of arrays of a part look like. */
+  /** Patterns for the array names of unsplit data, training data and test data. */
   private static final String WHOLE = "%s";
 
   private static final String TRAIN = "train_?(%1$s)|(%1$s)_?train";
@@ -42,7 +42,7 @@ public final class NumpyReader {
 
   private NumpyReader() {}
 
-  /** Reads an archive that is a part by itself. */
+  /** Reads one {@code .npz} file that holds a whole training or test set. */
   public static Dataset readArchives(List<Path> archives) {
     if (archives.size() > 1) {
       throw new DataFormatException(
@@ -134,7 +134,7 @@ public final class NumpyReader {
     return dataset(samples, samples.isBytes() ? classes.build() : classes.build().orNumbers());
   }
 
-  /** The class in a row of zeros and a one. */
+  /** Decodes a one-hot label. */
   private static String position(NumpyArray labels, int sample) {
     int classes = labels.entrySize();
     int[] ones =

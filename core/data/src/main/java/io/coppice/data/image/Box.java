@@ -12,7 +12,7 @@ import java.util.random.RandomGenerator;
  */
 public record Box(int left, int top, int right, int bottom) {
 
-  /** A crop is this much larger than its object, so that a loose box still holds all of it. */
+  /** The factor by which a crop exceeds its object's box, in case the box is imprecise. */
   private static final double MARGIN = 1.2;
 
   private static final int TRIES = 20;

@@ -32,7 +32,10 @@ public record Frame(int width, int height, byte[] rgb) {
     return new Box(0, 0, width, height);
   }
 
-  /** For Coppice's own commands: the crop of an object, with this many pixels on each side. */
+  /**
+   * For Coppice's own commands: crops an object, and resizes it to {@code side} x {@code side}
+   * pixels.
+   */
   public BufferedImage crop(Box object, int side) {
     byte[] pixels = part(object.crop(box())).fitted(ImageFit.STRETCH, side, side).pixels();
     BufferedImage image = new BufferedImage(side, side, BufferedImage.TYPE_INT_RGB);

@@ -12,7 +12,7 @@ import io.coppice.data.ImageFit;
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes) {
 
-  /** A part of an image, in pixels; may start and end within one. */
+  /** A rectangle in pixel coordinates, which may be fractional. */
   record Area(double left, double top, double width, double height) {}
 
   Image(int channels, int height, int width) {
@@ -57,7 +57,7 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
   }
 
   /**
-   * The image as it was seen.
+   * Rotates or mirrors the image so that it is upright.
    *
    * @param orientation EXIF's number for how the camera was held; 1 is upright
    */
@@ -93,7 +93,7 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
     Image converted = new Image(wanted, height, width, isDeep());
     int plane = height * width;
     for (int i = 0; i < plane; i++) {
-      if (wanted == 1) { // as eyes see brightness
+      if (wanted == 1) { // luma, as in ITU-R BT.601
         int sum = 299 * get(i) + 587 * get(plane + i) + 114 * get(2 * plane + i);
         converted.set(i, (sum + 500) / 1000);
       } else {
@@ -153,8 +153,8 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
   }
 
   /**
-   * Which pixels make up each new one, and how much each counts. The weights fall linearly with the
-   * distance. They reach over all pixels between two new ones, so small details do not flicker.
+   * The weights of a triangle filter for resizing along one axis. The filter widens when it
+   * downscales, to avoid aliasing.
    */
   private record Weights(int[] starts, float[][] weights) {
 

@@ -40,7 +40,7 @@ final class ImageColours {
       int[] samples = samples(raster, c);
       for (int i = 0; i < plane; i++) {
         int value = samples[i];
-        if (black.length > 0) { // inks instead of light
+        if (black.length > 0) { // CMYK
           value = (int) ((white - value) * (white - black[i]) / white);
         }
         if (opacity.length > 0) {

@@ -31,7 +31,7 @@ import javax.imageio.stream.MemoryCacheImageInputStream;
 /**
  * A file with an image. Its content shows the format; its name may be wrong.
  *
- * @param name what the user calls it
+ * @param name for messages
  * @param part empty for the whole image
  */
 public record ImageFile(String name, Content content, Optional<Photo.Part> part) {
@@ -45,7 +45,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
     InputStream open() throws IOException;
   }
 
-  /** Size of an image as it was seen. */
+  /** The size of an image after its EXIF orientation is applied. */
   record Size(int height, int width) {}
 
   /** A file without a usable image. The message is a sentence that names it. */
@@ -62,17 +62,19 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   private static final String USUAL_NAMES =
       "(?i).*\\.(jpe?g|jfif|png|webp|gif|bmp|tiff?|hei[cf]|avif|psd|arw|crw|cr2|nef|orf|raf|rw2)";
 
-  /** Scaling still averages so many rows and columns for each pixel, against aliasing. */
+  /** Subsampling keeps at least this many rows and columns per output pixel, to avoid aliasing. */
   private static final int OVERSAMPLING = 4;
 
-  /** All usual sizes are scaled from the same pixels. */
+  /**
+   * Subsampling keeps at least this side length, so all default sizes come from the same pixels.
+   */
   private static final int MIN_KEPT = OVERSAMPLING * Images.DEFAULT_MAX_SIDE;
 
   public static ImageFile at(Path path, String name) {
     return new ImageFile(name, () -> Files.newInputStream(path));
   }
 
-  /** Whether the file was meant to be an image. It may be broken, or in a format of few tools. */
+  /** Whether the file was meant to be an image. It may be broken, or in an unsupported format. */
   public boolean isImage() {
     try {
       return name.matches(USUAL_NAMES) || READABLE.contains(type());
@@ -84,7 +86,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   private FileType type() throws IOException {
     try (InputStream in = new BufferedInputStream(content.open(), 64)) {
       FileType type = FileTypeDetector.detectFileType(in);
-      // Most TIFF files start like those of a certain camera.
+      // The detector mistakes most TIFF files for Sony's raw format.
       return type == FileType.Arw && !name.matches("(?i).*\\.arw") ? FileType.Tiff : type;
     }
   }
@@ -103,7 +105,8 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   }
 
   /**
-   * The image as it was seen. Of a large JPEG or PNG, only every n-th row and column is kept.
+   * Decodes the image, and turns it upright. Of a large JPEG or PNG, only every n-th row and column
+   * is kept.
    *
    * @param side the longer side that it will be scaled to, in pixels
    */
@@ -173,7 +176,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
     }
   }
 
-  /** The decoder of WebP makes up the rest of a file that was cut off. */
+  /** Fails for a truncated WebP file, whose missing pixels the decoder would silently invent. */
   private void checkLength() throws IOException {
     try (InputStream in = content.open()) {
       ByteBuffer start = ByteBuffer.wrap(in.readNBytes(8)).order(ByteOrder.LITTLE_ENDIAN);
@@ -182,8 +185,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   }
 
   /**
-   * Whether a decoder's warning means damage. JPEG's makes up the rest of a cut file, and only
-   * warns.
+   * Whether a decoder's warning means damage. The JPEG decoder only warns about a truncated file.
    */
   private static boolean isDamage(String warning) {
     return warning.matches("(?i).*(truncated|premature|corrupt).*")

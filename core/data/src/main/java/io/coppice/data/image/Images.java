@@ -42,7 +42,10 @@ public final class Images implements Samples {
   /** Larger images are scaled down unless a run wants more: training would take too long. */
   static final int DEFAULT_MAX_SIDE = 128;
 
-  /** Large photos get the size of their usual network at once, so they are decoded only once. */
+  /**
+   * The input size of the default network for photos. Large photos get it at once, so that they are
+   * decoded only once.
+   */
   public static final int PHOTO_SIDE = 96;
 
   /** The class of crops without an object. A model that has it was trained on crops. */
@@ -51,20 +54,23 @@ public final class Images implements Samples {
   /** The folder for saved crops that have no class yet. */
   public static final String UNSORTED = "unsorted";
 
-  /** What the saved crops of one track have in their names. */
+  /** The part of a file name that all saved crops of one tracked object share. */
   public static final Pattern TRACK = Pattern.compile("track-\\d+-\\p{XDigit}{8}");
 
   private static final int SCALING_SAMPLES = 1000;
 
-  /** With a smaller one, the images of a partner with other light would become huge inputs. */
+  /**
+   * A floor for the standard deviation. Otherwise a partner with other lighting would get huge
+   * inputs.
+   */
   private static final double MIN_DEVIATION = 0.1;
 
   /**
    * An image in a file.
    *
-   * @param className empty if nobody knows it
+   * @param className empty if it is unlabelled
    * @param place start of a message about the sample
-   * @param row in its table, and in the columns with names
+   * @param row its index in the table of labels or identifiers
    */
   public record Sample(ImageFile file, String className, String place, int row) {
 
@@ -83,7 +89,7 @@ public final class Images implements Samples {
   }
 
   /**
-   * What a network takes.
+   * The image format of a network's input.
    *
    * @param channels 1 for grey, 3 for red, green, blue
    */
@@ -127,13 +133,13 @@ public final class Images implements Samples {
 
   private final Samples values;
 
-  /** What happens to the sizes unless a run says something else; empty if nothing does. */
+  /** Tells the user how the images are resized by default; empty if they are not. */
   private final String advice;
 
   /** The images before a run wanted another format. */
   private final Images original;
 
-  /** In the format of the latest run. All its agents in this process share it. */
+  /** Caches the images in the format of the latest run, for all its agents in this process. */
   private Images latest = this;
 
   private Images(
@@ -159,7 +165,7 @@ public final class Images implements Samples {
   }
 
   /**
-   * Decodes images in parallel, in their usual size. Leaves out broken ones.
+   * Decodes images in parallel, and resizes them to one default size. Leaves out broken ones.
    *
    * @param grouping finds the people, from each image's row and hash
    * @throws DataFormatException if none is left
@@ -200,17 +206,17 @@ public final class Images implements Samples {
         .noting(notes.list());
   }
 
-  /** Decodes images that name no people. Leaves out broken ones. */
+  /** Decodes images without identifiers of people. Leaves out broken ones. */
   public static Dataset read(List<Sample> samples) {
     return read(samples, (rows, content) -> new SampleGroups(rows.length, content));
   }
 
   /**
-   * The regions of each image, as samples without people.
+   * Cuts the same named regions out of each image, and returns each as a sample.
    *
    * @param data images as they were read
    * @param areObjects whether a network sees the {@linkplain Box#crop crop} of each region
-   * @throws DataFormatException if the data are no image files, or no region is inside any
+   * @throws DataFormatException if the data are not image files, or no region is inside any
    */
   public static Dataset regions(Dataset data, Map<String, Box> regions, boolean areObjects) {
     if (files(data).isEmpty() || part(data, 0).isPresent()) {
@@ -233,7 +239,7 @@ public final class Images implements Samples {
     return files.isEmpty() ? Optional.empty() : files.get(data.position(sample)).file.part();
   }
 
-  /** None unless the data are image files as they were read. */
+  /** The files behind the samples; empty unless the data are images before preprocessing. */
   private static List<Sample> files(Dataset data) {
     return data.samples() instanceof Images images ? images.samples : List.of();
   }
@@ -281,7 +287,7 @@ public final class Images implements Samples {
     }
   }
 
-  /** The medians, with a limit. */
+  /** The default size for these images: their median height and width, reduced if that is large. */
   private static Size usual(List<Size> sizes) {
     int height = median(sizes, Size::height);
     int width = median(sizes, Size::width);
@@ -329,7 +335,8 @@ public final class Images implements Samples {
   }
 
   /**
-   * Standardises each channel. Definitions are public, and two decimals say little about an image.
+   * Standardises each channel. The statistics are published with the run, so they are rounded to
+   * two decimals, which reveal little about any one image.
    */
   @Override
   public PixelScaling defaultScaling(Dataset data) {

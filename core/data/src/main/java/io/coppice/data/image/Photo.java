@@ -48,11 +48,14 @@ public final class Photo {
   private final Box box;
   private final long hash;
 
-  /** Parts are read one after the other. All photos together would not fit into memory. */
+  /**
+   * Caches the pixels while the crops are read. It is weak, because all photos would not fit into
+   * memory.
+   */
   private WeakReference<Image> decoded = new WeakReference<>(null);
 
   /**
-   * @throws DataFormatException if the file is no image
+   * @throws DataFormatException if the file is not an image
    */
   public Photo(ImageFile file) {
     this.file = file;
@@ -68,7 +71,7 @@ public final class Photo {
     }
   }
 
-  /** The whole photo, as it was seen. */
+  /** The box of the whole photo, after its EXIF orientation is applied. */
   public Box box() {
     return box;
   }

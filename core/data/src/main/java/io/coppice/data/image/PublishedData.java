@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Image data sets in their published files, plain or gzip. The names of the files identify the data
- * set.
+ * Reads benchmarks such as MNIST and CIFAR-10 from their original files, plain or gzip. It
+ * recognises them by the file names.
  */
 public final class PublishedData {
 

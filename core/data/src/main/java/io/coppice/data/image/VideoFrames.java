@@ -11,7 +11,8 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
- * Finds images that come from one video. A model that has seen one frame knows the others.
+ * Finds images that come from one video, so that near-duplicate frames do not leak into the test
+ * data.
  *
  * @param pixels image after image
  */
@@ -29,7 +30,10 @@ record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements Sample
               "(?i)([^/]*(?<![a-z])(?:clip|video|vid|seq|sequence|scene)[-_ ]?\\d+)[-_ /]"),
           Pattern.compile("(?i)([^/]+)[._](?:mp4|avi|mov|mkv)[-_ /]"));
 
-  /** Frames differ by at most this share of the usual distance within their class. */
+  /**
+   * Two images are frames of one video if their pixel distance is below this share of the mean
+   * distance within their class.
+   */
   private static final double NEAR = 0.2;
 
   @Override

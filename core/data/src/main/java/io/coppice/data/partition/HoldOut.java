@@ -10,13 +10,16 @@ import java.util.Optional;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 
-/** Chooses the samples to test on, always the same. Samples that belong together stay together. */
+/**
+ * Chooses test samples deterministically. Related samples, such as those of one person, stay on one
+ * side of the split.
+ */
 public final class HoldOut {
 
   private HoldOut() {}
 
   /**
-   * Takes random groups of each class, because tests need rare classes, too.
+   * A stratified random split, so that the test data have the rare classes, too.
    *
    * @param share of the groups, between 0 and 1
    * @return indices into {@code data}; none if each class has only one group
@@ -33,7 +36,8 @@ public final class HoldOut {
   }
 
   /**
-   * Takes the latest groups. Random ones would have their neighbours in the training data.
+   * A chronological split that holds out the latest groups. A random split would leak, because
+   * samples that are close in time are similar.
    *
    * @param share of the groups, between 0 and 1
    * @return indices into {@code data}; empty without a {@link

@@ -14,8 +14,9 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 
 /**
- * Shares from a JSON file: a list with one list of sample indices per agent. Or an object with that
- * list as {@code clients}, and optionally with {@code initial_pruning_indices}.
+ * A partition of the samples among agents, from a JSON file: a list with one list of sample indices
+ * per agent. Or an object with that list as {@code clients}, and optionally with {@code
+ * initial_pruning_indices}.
  *
  * @param clients the samples of each agent
  * @param initialPruningIndices the samples for pruning before round 0; may be empty
@@ -70,7 +71,7 @@ public record PartitionFile(Path file, int[][] clients, int[] initialPruningIndi
   }
 
   /**
-   * The shares of the file; the seed has no effect.
+   * Returns the file's partition; the seed has no effect.
    *
    * @throws DataFormatException if the file is for another number of agents, or an index is not in
    *     the data

@@ -21,8 +21,7 @@ public interface Partitioner {
   int[][] split(Dataset data, int agents, long seed);
 
   /**
-   * The data without what would tell an agent's samples from others, such as the name of a
-   * hospital.
+   * Removes the feature by which the data are partitioned, such as the name of a hospital.
    *
    * @throws DataFormatException if the data cannot be divided like this
    */
@@ -45,7 +44,9 @@ public interface Partitioner {
     return this;
   }
 
-  /** Returns a partitioner whose shares of random size have at least this many samples. */
+  /**
+   * Returns a partitioner that gives each agent at least this many samples, where sizes are random.
+   */
   default Partitioner withAtLeast(int samples) {
     return this;
   }

@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 /** The ways to divide samples among agents. */
 public final class Partitioners {
 
-  /** Stands between the names of sites that count as one. */
+  /** Separates the names of merged sites. */
   public static final String JOINED = " + ";
 
   private Partitioners() {}
@@ -71,7 +71,9 @@ public final class Partitioners {
     }
   }
 
-  /** The groups in random order, cut into slices whose numbers of groups differ by at most 1. */
+  /**
+   * Shuffles the groups of related samples, and gives each agent the same number, give or take one.
+   */
   private static int[][] iid(Dataset data, int agents, long seed) {
     checkAgents(data, agents);
     List<int[]> groups = List.of(data.groups());
@@ -86,7 +88,7 @@ public final class Partitioners {
         .toArray(int[][]::new);
   }
 
-  /** The samples of the groups in a slice of an order. */
+  /** The samples of the groups from {@code order[from]} up to, but excluding, {@code order[to]}. */
   static IntStream samples(List<int[]> groups, int[] order, int from, int to) {
     return Arrays.stream(order, from, to).flatMap(group -> Arrays.stream(groups.get(group)));
   }
@@ -162,7 +164,7 @@ public final class Partitioners {
     @Override
     public int[][] split(Dataset data, int agents, long seed) {
       checkAgents(data, agents);
-      // If sites must share agents, the small ones do so first.
+      // With more sites than agents, merge the small sites first.
       Partitioner joining =
           least > 0 && agents < sites(data).size() ? joiningSites(data, least) : this;
       int[][] groups =

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * on no run.
  *
  * @param key the partner's secret, so that nobody else knows who is held out
- * @param columns titles of the columns that tell rows without a name apart
+ * @param columns the columns that are hashed to recognise a row without an identifier
  * @param share ranks below it are held out; 0 until the rule is {@linkplain #fittedTo fitted}
  * @param period if present, rows are ranked by their time instead of by a hash of their person
  * @param trained hashes of people whom runs have trained on while the table was too small to split
@@ -35,17 +35,18 @@ import java.util.stream.Stream;
 public record ValidationSplit(
     long key, List<String> columns, double share, Optional<Period> period, Set<Long> trained) {
 
-  /** A table with fewer people cannot spare enough of them for a run without noise. */
+  /** A table with fewer people is too small for a validation set without differential privacy. */
   public static final int MIN_PEOPLE = 300;
 
   /** The share of a large table that is held out. */
   public static final double DEFAULT_SHARE = 0.1;
 
-  /** Ten more than a sum needs, because a run may leave out some people. */
+  /** Ten more than the 50 people that a published metric needs, because a run may drop some. */
   private static final int MIN_HELD_OUT = 60;
 
   /**
-   * This many held-out people can still validate after one was erased, who leaves with 49 others.
+   * Enough people to validate even after an erasure, which removes 50 people at once to hide who
+   * was erased.
    */
   private static final int SAFE_HELD_OUT = 110;
 
@@ -62,7 +63,7 @@ public record ValidationSplit(
   public record Period(double end, double length) {}
 
   /**
-   * The rule of a partner without a past.
+   * The initial rule of a partner that has never split its table.
    *
    * @param table as it was read
    */
@@ -73,8 +74,8 @@ public record ValidationSplit(
   }
 
   /**
-   * The rule for a run without noise. The first table that is large enough fixes share and period.
-   * It looks at all rows, so differential privacy must not use it.
+   * The rule for a run without differential privacy. The first table that is large enough fixes
+   * share and period. It looks at all rows, so differential privacy must not use it.
    *
    * @param read the table as it was read
    * @param mayUseTime whether a table with dates holds out its latest rows
@@ -113,20 +114,27 @@ public record ValidationSplit(
         .collect(BitSet::new, BitSet::set, BitSet::or);
   }
 
-  /** Whether a table still has what told its rows apart. Otherwise none is held out. */
+  /**
+   * Whether a table still has the columns by which its rows were ranked. Otherwise none is held
+   * out.
+   */
   public boolean recognises(Dataset table) {
     return period.isPresent()
         ? times(table).isPresent()
         : table.personColumn().isPresent() || cells(table).isPresent();
   }
 
-  /** The rule for a run with noise, whose rows must not change when the share is fitted later. */
+  /**
+   * The rule for a run with differential privacy, whose rows must not change when the share is
+   * fitted later.
+   */
   public ValidationSplit withDefaultShare() {
     return new ValidationSplit(key, columns, DEFAULT_SHARE, period, trained);
   }
 
   /**
-   * Takes the smallest share that leaves enough people, and two classes, after the rule of five.
+   * Chooses the smallest share that holds out enough people and two classes. Classes of fewer than
+   * five people do not count, because they are suppressed.
    */
   private ValidationSplit sized(Dataset table, Optional<Period> by) {
     double[] ranks = IntStream.range(0, table.size()).mapToDouble(ranks(table, by)).toArray();
@@ -184,7 +192,9 @@ public record ValidationSplit(
         .map(all -> new Period(all.getMax(), all.getMax() - all.getMin()));
   }
 
-  /** Empty if a column names people, because all rows of a person stay together. */
+  /**
+   * The time of each row. Empty if a column identifies people, because the split is then by person.
+   */
   private static Optional<IntToDoubleFunction> times(Dataset table) {
     return table
         .grouping()
@@ -221,7 +231,7 @@ public record ValidationSplit(
                 : cells.get().applyAsLong(table.position(i)));
   }
 
-  /** Empty if the table lacks one of the columns. */
+  /** A hash of each row's cells in {@code columns}; empty if the table lacks one of them. */
   private Optional<IntToLongFunction> cells(Dataset table) {
     try {
       return TableSamples.of(table).map(rows -> rows.hashes(columns, false));

@@ -20,18 +20,21 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Turns photos with boxes into samples: one for each usable box, and some of background. */
+/**
+ * Turns photos with bounding boxes into classification samples: a crop for each usable box, and
+ * some crops of background.
+ */
 final class BoxCrops {
 
-  /** Pixels. A box whose longer side has fewer shows no shape. */
+  /** In pixels. A box whose longer side is shorter shows nothing recognisable. */
   private static final int MIN_SIDE = 6;
 
   /** Data sets mark what their labellers have skipped with such a class. */
   private static final String SKIPPED = "(?i)don'?t.?care|ignored?(.?regions?)?";
 
   /**
-   * One in so many photos with objects gives background, too. Most of what moves is an object, and
-   * a larger class would win close cases.
+   * One in this many photos with objects also gives a background crop. More would bias the model
+   * towards background, although most things that move in a video are objects.
    */
   private static final int BACKGROUND_EVERY = 3;
 
@@ -48,7 +51,7 @@ final class BoxCrops {
     return IntStream.range(0, all.size()).mapToObj(row -> all.get(row).inRow(row)).toList();
   }
 
-  /** The samples that are no background. */
+  /** The number of crops that show an object. */
   int boxes() {
     return boxes;
   }
@@ -114,7 +117,10 @@ final class BoxCrops {
     return new Images.Sample(photo.part(box, true, ""), name, place + ": ", 0);
   }
 
-  /** As large as one of the objects, so that blur does not tell the class. Always the same. */
+  /**
+   * Picks a background box deterministically. It has the size of an object, so that the model
+   * cannot recognise background by its resolution.
+   */
   private static Optional<Box> background(Photo photo, List<Box> objects) {
     SplitMix64 random = new SplitMix64(photo.hash());
     int shorter = Math.min(photo.box().width(), photo.box().height());
@@ -129,7 +135,9 @@ final class BoxCrops {
     return sheet.width() > 0 && sheet.height() > 0;
   }
 
-  /** A photo may have been scaled or turned after it was labelled. */
+  /**
+   * Whether the labels match the photo's aspect ratio. It may have been resized or rotated since.
+   */
   private boolean fits(Sheet sheet, Box photo, String name) {
     if (sheet.areShares()
         || !hasSize(sheet)

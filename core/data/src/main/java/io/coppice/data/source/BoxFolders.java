@@ -30,8 +30,9 @@ import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilder;
 
 /**
- * Finds photos with boxes, and their parts for training and tests. Each tool lays out its folders
- * in another way, and writes paths of its own machine. So files are matched by the ends of paths.
+ * Matches photos with their bounding-box files, and finds the training and test split. Files are
+ * matched by path suffix, because each labelling tool has its own layout, and writes paths of
+ * another machine.
  */
 final class BoxFolders {
 
@@ -47,7 +48,7 @@ final class BoxFolders {
       this.words = words;
     }
 
-    /** By the last name in a path that says so. */
+    /** The split that the innermost matching name in a path indicates, such as {@code train}. */
     static Part of(Path path) {
       for (Path rest = path; rest != null; rest = rest.getParent()) {
         for (Part part : values()) {
@@ -65,12 +66,12 @@ final class BoxFolders {
   private final Path root;
   private final ImageFolders folders;
 
-  /** The photos by each end of their path, without the file's ending. */
+  /** The photos by each suffix of their path, without the file extension. */
   private final Map<String, List<Path>> photos = new HashMap<>();
 
   private final Map<Path, List<Sheet>> sheets = new TreeMap<>();
 
-  /** The parts that lists and settings name, for photos and for folders. */
+  /** The split to which list files or YOLO's settings assign a photo or folder. */
   private final Map<Path, Part> named = new HashMap<>();
 
   private final Map<Path, Part> byName = new HashMap<>();
@@ -206,7 +207,7 @@ final class BoxFolders {
         .collect(Collectors.toMap(String::valueOf, i -> lines.get(i).strip()));
   }
 
-  /** YOLO's settings name a folder or a list for each part. */
+  /** YOLO's settings name a folder or a list for each split. */
   private void readParts(Path file, Map<String, Map<String, String>> keys) {
     for (String key : List.of("train", "test", "val")) {
       for (String value : keys.getOrDefault(key, Map.of()).values()) {
@@ -222,7 +223,7 @@ final class BoxFolders {
 
   private void readList(Path list, Part part) {
     for (String line : BoxFormats.text(list).lines().filter(text -> !text.isBlank()).toList()) {
-      // Pascal VOC's lists have no endings, and a name may have a dot.
+      // Pascal VOC's lists have no file extensions, and a name may have a dot.
       photo(List.of(line.strip(), line.strip() + ".jpg"), list)
           .ifPresent(photo -> named.putIfAbsent(photo.normalize(), part));
     }
@@ -242,10 +243,10 @@ final class BoxFolders {
         .toList();
   }
 
-  /** The one photo that a file means by one of these names. */
+  /** The photo that a label file refers to by one of these names; empty if missing or ambiguous. */
   private Optional<Path> photo(List<String> names, Path file) {
     Part part = partOfLabels(file);
-    // Parts may use the same names. But labels may also be divided while the photos are not.
+    // Splits may reuse file names, so search within the labels' split, if the photos are split too.
     boolean hasOwnPhotos = part != Part.NONE && partsOfFolders.contains(part);
     Stream<String> whole = names.stream().map(name -> ends(name).getFirst());
     for (String end :
@@ -285,7 +286,9 @@ final class BoxFolders {
         : byName.computeIfAbsent(path, _ -> Part.of(root.relativize(path)));
   }
 
-  /** Only COCO's files are named after their part. The others are named after their photo. */
+  /**
+   * The split of a label file. COCO's files are named after it; for the others, the folder tells.
+   */
   private Part partOfLabels(Path file) {
     return part(file.toString().endsWith(".json") ? file : file.getParent());
   }
@@ -305,7 +308,7 @@ final class BoxFolders {
         .orElse(Part.NONE);
   }
 
-  /** Notes why a table beside the photos gives no sites and people. */
+  /** Warns that a metadata table beside the photos is unreadable, and was skipped. */
   void leaveOut(String problem) {
     tally.add("unreadable-box-tables", "Skipped %s", "table", problem.replaceFirst("\\.$", ""));
   }
@@ -376,7 +379,7 @@ final class BoxFolders {
         "no-background",
         "The boxes leave no room for background, so add photos without objects.");
     crops.notes().forEach(notes::add);
-    // A table with sites need not name the test photos.
+    // No warning for test photos, because a metadata table need not list them.
     Dataset data = folders.decode(samples, "boxes", isTraining ? notes : new Notes());
     return data.noting(notes.list());
   }

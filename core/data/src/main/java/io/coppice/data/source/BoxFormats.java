@@ -38,11 +38,11 @@ import org.yaml.snakeyaml.nodes.MappingNode;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 
-/** Parses the label files of YOLO, COCO and Pascal VOC. {@link BoxFolders} judges the boxes. */
+/** Parses the label files of YOLO, COCO and Pascal VOC. {@link BoxCrops} validates the boxes. */
 final class BoxFormats {
 
   /**
-   * A box as its file has it. A coordinate that is missing, or no number, is NaN.
+   * A box as its file has it. A coordinate that is missing, or not a number, is NaN.
    *
    * @param place for messages
    * @param className empty if the file does not name its class
@@ -62,7 +62,7 @@ final class BoxFormats {
    *
    * @param photos what the photo may be called, best first
    * @param width of the photo, in the unit of the boxes; NaN if the file does not say
-   * @param areShares whether the boxes are shares of the photo's sides, rather than pixels
+   * @param areShares whether the boxes are fractions of the photo's sides, rather than pixels
    */
   record Sheet(
       Path file,
@@ -79,7 +79,7 @@ final class BoxFormats {
   private static final Pattern YOLO =
       Pattern.compile("(?m)^\\W*\\d+(\\.0*)?([ \\t]+[-+.\\deE]+){4}");
 
-  /** Bytes that show a file's format. */
+  /** How many bytes are read to detect a file's format. */
   private static final int START = 4096;
 
   private BoxFormats() {}
@@ -147,7 +147,7 @@ final class BoxFormats {
   }
 
   /**
-   * Reads lines of class, centre and size. A line with the corners of an outline gives their box.
+   * Reads YOLO's lines of class, centre and size. A polygon is replaced by its bounding box.
    *
    * @param name of the file, relative to the data's folder
    * @param classes by their number
@@ -195,7 +195,7 @@ final class BoxFormats {
     }
   }
 
-  /** Reads a JSON file; no sheets if it has another format. */
+  /** Reads the labels of each photo from a COCO file; empty if the file has another format. */
   static List<Sheet> coco(Path file, String name) {
     if (!begins(file, ".json", COCO)) {
       return List.of();
@@ -237,7 +237,10 @@ final class BoxFormats {
     return List.copyOf(sheets.values());
   }
 
-  /** The lists of a JSON object, without outlines: they make up most of a large file. */
+  /**
+   * The arrays of a JSON object, without segmentations and keypoints, which fill most of a large
+   * file.
+   */
   private static Map<String, List<JsonNode>> lists(Path file) {
     Map<String, List<JsonNode>> lists = new HashMap<>();
     try (JsonParser json = JSON.createParser(file.toFile())) {
@@ -266,7 +269,7 @@ final class BoxFormats {
       DocumentBuilderFactory factory = DocumentBuilderFactory.newDefaultInstance();
       factory.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
       DocumentBuilder parser = factory.newDocumentBuilder();
-      parser.setErrorHandler(new DefaultHandler()); // the default one prints
+      parser.setErrorHandler(new DefaultHandler()); // the default one prints to stderr
       return parser;
     } catch (ParserConfigurationException e) {
       throw new IllegalStateException(e);

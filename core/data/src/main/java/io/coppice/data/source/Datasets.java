@@ -43,13 +43,13 @@ public final class Datasets {
   private Datasets() {}
 
   /**
-   * The two parts of a data set.
+   * The training and test split of a data set.
    *
    * @param isHeldOut whether the test data was held out from the training data
    */
   public record Parts(Dataset train, Dataset test, boolean isHeldOut) {
 
-    /** What a person should know about both parts. */
+    /** Notes and warnings for the user about both splits. */
     public List<Diagnostic> notes() {
       Notes own = new Notes();
       noteUntested(own);
@@ -59,7 +59,7 @@ public final class Datasets {
               .flatMap(List::stream));
     }
 
-    /** The owner's own test rows may lie between the training rows of a log. */
+    /** Warns if the user's test rows lie between training rows in time, which inflates scores. */
     private void noteInterleaved(Notes notes) {
       if (isHeldOut) {
         return;
@@ -113,7 +113,7 @@ public final class Datasets {
   }
 
   /**
-   * Reads one part.
+   * Reads the training or the test data.
    *
    * @param label the column of a table with the classes; empty if nobody has chosen one
    */
@@ -124,7 +124,7 @@ public final class Datasets {
   /**
    * Reads a partner's training data.
    *
-   * @param agreed takes the place of all guesses about a table
+   * @param agreed the schema stored when the owner consented, which replaces type inference
    * @throws DataFormatException also if a table does not fit it
    */
   public static Dataset openAs(Path path, Optional<AgreedSchema> agreed) {
@@ -193,8 +193,8 @@ public final class Datasets {
   }
 
   /**
-   * Reads training and test data. Without test data, holds out a fifth of the samples, always the
-   * same.
+   * Reads training and test data. Without test data, holds out a fifth of the samples,
+   * deterministically.
    *
    * @param label the column of a table with the classes; empty if nobody has chosen one
    * @throws DataFormatException as {@link #open} does
@@ -262,7 +262,7 @@ public final class Datasets {
     return data;
   }
 
-  /** Readers check their input. This turns every other failure into a sentence. */
+  /** Runs a reader, and turns unexpected failures into errors that a user can understand. */
   private static <T> T reading(Path path, Supplier<T> reader) {
     try {
       return reader.get();
@@ -285,7 +285,10 @@ public final class Datasets {
         TableSamples.of(test).map(rows -> rows.table().file().toString()).orElse("The test data"));
   }
 
-  /** The latest samples of each site. If that loses a class on either side, of each class. */
+  /**
+   * Holds out the latest samples of each site. If a class would then be untested, or mostly held
+   * out, it takes the latest samples of each class instead.
+   */
   private static BitSet latest(Dataset all, Map<String, int[]> sites, Notes notes) {
     BitSet latest = ofEach(all, sites, site -> HoldOut.latest(site, HELD_OUT).orElseThrow());
     boolean isFair =

@@ -27,13 +27,13 @@ final class Formats {
 
   static final String TRAIN = "train|training";
 
-  /** Endings of tables that other files rarely have. */
+  /** File extensions that nearly always mean a table. */
   private static final String TABLES = "csv|tsv|tab|xlsx|xlsm";
 
-  /** Endings of tables, but also of notes and settings beside them. */
+  /** File extensions that may mean a table, but also documentation or settings. */
   private static final String OTHER_TABLES = "txt|data|dat|json|jsonl|ndjson";
 
-  /** A competition's example of what to send in. */
+  /** Matches a competition's sample submission, which is not training data. */
   private static final String SUBMISSION = "(?i).*submission.*";
 
   private static final String NO_DATA = "(?i)(read.?me|licen[cs]e|copying|requirements)\\b.*";
@@ -152,7 +152,7 @@ final class Formats {
           "%s has several files that may be tables: %s; name one of them.",
           directory, names(files));
     }
-    if (folders.size() == 1) { // hubs and archives like one more folder
+    if (folders.size() == 1) { // downloads often wrap the data in one more folder
       Path options = directory.resolve("data.yaml");
       if (hasTable(folders.getFirst()) && Files.exists(options)) {
         throw new DataFormatException(
@@ -220,7 +220,7 @@ final class Formats {
     }
   }
 
-  /** The files or folders whose names say best that they are for tests. */
+  /** The files or folders named as test data, or failing that, as validation data. */
   static List<Path> forTests(List<Path> entries) {
     return TEST.stream()
         .map(words -> named(entries, words))
@@ -240,7 +240,7 @@ final class Formats {
         .toList();
   }
 
-  /** A file's ending in lower case; {@code .gz} does not count. */
+  /** A file's extension in lower case; {@code .gz} does not count. */
   static String ending(Path file) {
     String name = file.getFileName().toString().toLowerCase(Locale.ROOT).replaceFirst("\\.gz$", "");
     return name.substring(name.lastIndexOf('.') + 1);

@@ -33,28 +33,28 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Finds images that have a folder for each class. Archives and people put more folders around
- * these, and systems add files of their own.
+ * Finds images that have a folder for each class. It skips wrapping folders, and files that
+ * operating systems add.
  */
 final class ImageFolders {
 
-  /** What systems add without being asked. */
+  /** Files and folders that operating systems create. */
   private static final String CLUTTER =
       "\\..*|__MACOSX|(?i:thumbs\\.db|desktop\\.ini|@eadir|lost\\+found|\\$recycle\\.bin)";
 
-  /** A folder with such a name is no class if it is the only one. */
+  /** A lone folder with such a generic name is not a class. */
   private static final String NO_CLASS =
       "(?i)images?|imgs?|pictures?|photos?|data|dataset|all|files|jpe?gs?|pngs?";
 
-  /** Large archives come in several folders, with the classes in a table. */
+  /** Folders such as {@code images_001}, which are pieces of a large archive, and not classes. */
   private static final String PIECE =
       "(?i)(.*[-_ ])?(images?|imgs?|pictures?|photos?|part|batch|chunk)[-_ ]?\\d+";
 
-  /** Each pixel of such an image has a class. */
+  /** Names of folders with segmentation masks. */
   private static final String MASKS =
       "(?i)(.*[-_ ])?(masks?|annotations?|segmentations?|ground.?truth)";
 
-  /** What the name of a mask adds to that of its image. */
+  /** The prefix or suffix that a segmentation mask adds to its image's name. */
   private static final Pattern MASK =
       Pattern.compile(
           "(?i)^(mask|seg|gt)[-_ ]|[-_ .]?(masks?|seg|segmentation|annotation|label|gt)(_?\\d)?$");
@@ -65,7 +65,7 @@ final class ImageFolders {
    * @param images directly in it
    * @param folders those that hold images at any depth
    * @param empty folders without images, and links to folders that were found before
-   * @param others files that are no images
+   * @param others files that are not images
    */
   private record Folder(
       Path path, List<Path> images, List<Folder> folders, List<Path> empty, List<Path> others) {
@@ -73,7 +73,7 @@ final class ImageFolders {
     /**
      * @param seen folders that were found before. Links can form loops, or multiply a few folders
      *     without end
-     * @param files takes all files that are no images and no clutter, also from folders without
+     * @param files collects all files except images and system files, also from folders without
      *     images
      */
     static Folder scan(Path path, Set<Path> seen, List<Path> files) {
@@ -153,7 +153,9 @@ final class ImageFolders {
       return all(Folder::images);
     }
 
-    /** The images of a class that are named after another one, and marked as its mask. */
+    /**
+     * The segmentation masks in this folder: images with another image's name, marked as a mask.
+     */
     Set<Path> masks() {
       Map<Boolean, List<Path>> marked =
           allImages().collect(Collectors.partitioningBy(this::isMarked));
@@ -181,7 +183,7 @@ final class ImageFolders {
 
   private final Folder root;
 
-  /** Has a folder for each class, or for each part of the data. */
+  /** The folder that holds the class folders, or the training and test folders. */
   private final Folder inmost;
 
   /** Folders for training and tests; none if the data is not divided. */
@@ -205,12 +207,12 @@ final class ImageFolders {
     return root.allImages().toList();
   }
 
-  /** The files at any depth that are no images. */
+  /** The files at any depth that are not images. */
   List<Path> otherFiles() {
     return otherFiles;
   }
 
-  /** Takes sites and people from a table, if it names the images. */
+  /** Uses a table as metadata about sites and people, if it lists the images. */
   void consider(Table table) {
     ImageMetadata.of(table, byName(table.file()), this::relative).ifPresent(tables::add);
   }
@@ -258,7 +260,7 @@ final class ImageFolders {
     return Optional.of(Images.read(all).noting(notes.list()));
   }
 
-  /** Reads parts that have a folder for each class. */
+  /** Reads splits that have a folder for each class. */
   private Dataset read(List<Folder> parts) {
     List<Images.Sample> samples = new ArrayList<>();
     Set<Path> masks = new TreeSet<>();
@@ -329,7 +331,7 @@ final class ImageFolders {
     return root.path.relativize(path).toString();
   }
 
-  /** Shows the right layout. */
+  /** The error message for images without class folders, with an example of the right layout. */
   private static String layout(Folder folder) {
     if (folder.images.isEmpty()) {
       return layout(
@@ -355,7 +357,10 @@ final class ImageFolders {
     }
   }
 
-  /** Below the folders of classes, the same names may mean dates or sites, or the real classes. */
+  /**
+   * Refuses class folders that have subfolders of the same name, because either level could be the
+   * classes.
+   */
   private void checkLevels(List<Folder> classes) {
     Map<String, Folder> seen = new HashMap<>();
     for (Folder folder : classes) {
@@ -375,7 +380,7 @@ final class ImageFolders {
     }
   }
 
-  /** What is left out, apart from broken images. */
+  /** Warnings about skipped files and folders, apart from broken images. */
   private List<Diagnostic> notes(List<Folder> used) {
     Notes notes = new Notes();
     for (Folder folder : used.equals(List.of(inmost)) ? List.<Folder>of() : inmost.folders) {
@@ -420,8 +425,9 @@ final class ImageFolders {
   }
 
   /**
-   * All images by the names that a table may use: also without their first folders or their ending.
-   * Training and test images may have the same names, so those of the table's own part come first.
+   * All images by the names that a table may use: also without their first folders or their
+   * extension. Training and test images may have the same names, so those of the table's own split
+   * come first.
    */
   Map<String, Path> byName(Path table) {
     boolean isTest = isForTests(table.getFileName());

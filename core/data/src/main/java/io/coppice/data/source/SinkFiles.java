@@ -9,10 +9,15 @@ import java.util.stream.Stream;
 /** Finds the files that Kafka's sink connectors and Spark write. Together they are one table. */
 final class SinkFiles {
 
-  /** Unfinished files, markers, and what is stored beside the values of records. */
+  /**
+   * Files without rows: temporary files, markers such as {@code _SUCCESS}, and Kafka's keys and
+   * headers.
+   */
   private static final String NO_ROWS = "[_+].*|.*[._]tmp(\\..*)?|.*\\.(keys|headers)\\..*";
 
-  /** Topic, partition and offset, or the name that Spark gives. */
+  /**
+   * File names of sink connectors ({@code topic+partition+offset}) and of Spark ({@code part-N}).
+   */
   private static final String WRITTEN = ".*\\+\\d+\\+\\d+\\..*|part-\\d+.*";
 
   private SinkFiles() {}

@@ -11,7 +11,10 @@ import java.util.function.DoubleUnaryOperator;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
-/** The cells of a histogram for a column of which only a range is known. */
+/**
+ * The bins ("cells") of a differentially private histogram, for a column of which only a range is
+ * known. It also estimates the distribution from the noisy counts.
+ */
 /*
  * The range may be far too wide, and the values may have a long tail. So cells have equal widths,
  * but shrink geometrically towards 0. Most of them then hold nothing but noise. A scan statistic
@@ -27,13 +30,13 @@ final class RangeGrid {
   /** The edges outside the range, as their distance from it in widths of the range. */
   private static final List<Double> OUTER = List.of(0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 64.0);
 
-  /** In steps of the grid. */
+  /** Further edges near 0, as multiples of the regular cell width. */
   private static final List<Double> NEAR_ZERO =
       List.of(0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.7, 1.5, 2.5);
 
   /**
-   * Deviations of the noise that the first interval needs, a short one beside a known one, and any
-   * other.
+   * Thresholds for an interval to count as occupied, in standard deviations of the noise: for the
+   * first interval, for a short one beside an occupied one, and for any other.
    */
   private static final double FIRST = 3;
 
@@ -41,14 +44,16 @@ final class RangeGrid {
   private static final double APART = 4.5;
   private static final int SHORT = 3;
 
-  /** The people of a cell are spread over so many values. */
+  /** A cell's count is spread over this many evenly spaced values. */
   private static final int PLACES = 8;
 
-  /** People who are assumed on each side of those found, because the noise hides the tails. */
+  /**
+   * A pseudo-count that is added at each end of the distribution, because noise hides the tails.
+   */
   private static final long IN_TAIL = 5;
 
   /**
-   * Cell {@code c} begins at {@code starts[c]}, and its people lie between {@code edges[c]} and the
+   * Cell {@code c} begins at {@code starts[c]}, and its values lie between {@code edges[c]} and the
    * next edge.
    */
   private final float[] starts;
@@ -115,11 +120,13 @@ final class RangeGrid {
   }
 
   int cell(float value) {
-    int found = Arrays.binarySearch(starts, value + 0f); // not -0
+    int found = Arrays.binarySearch(starts, value + 0f); // turns -0 into 0
     return found >= 0 ? found : -found - 2;
   }
 
-  /** The people outside the range, in the cells that stand out from the noise. */
+  /**
+   * Estimates how many people lie outside the range, from the cells that stand out from the noise.
+   */
   double outside(double[] counts, double spread) {
     return IntStream.range(0, length())
         .filter(cell -> isOutside(cell) && counts[cell] > FIRST * spread)
@@ -132,7 +139,8 @@ final class RangeGrid {
   }
 
   /**
-   * People by value, from the counts by cell and the deviation of their noise.
+   * Estimates how many people have each value, from the noisy counts and the noise's standard
+   * deviation.
    *
    * @param atLeast so many people are placed, even if their cells hardly stand out from the noise
    */
@@ -163,8 +171,8 @@ final class RangeGrid {
   }
 
   /**
-   * Whether a cell's people seem to share the whole number at its start. More knots there would
-   * only repeat an input.
+   * Whether all values in a cell seem to be the integer at its start. Spreading them over the cell
+   * would create redundant network inputs.
    */
   private boolean holdsOneNumber(int cell, double[] counts, double spread) {
     return !isOutside(cell)
@@ -173,7 +181,9 @@ final class RangeGrid {
         && counts[cell] > APART * Math.max(spread, counts[cell + 1]);
   }
 
-  /** Takes the most significant interval of the remaining cells, as long as there is one. */
+  /**
+   * Finds the cells that hold more than noise, by repeatedly taking the most significant interval.
+   */
   private BitSet occupied(double[] counts, double spread, double atLeast) {
     BitSet found = new BitSet();
     while (true) {
@@ -188,7 +198,7 @@ final class RangeGrid {
             to++) {
           sum += counts[to - 1];
           double score = sum / Math.sqrt(to - from);
-          // Far outside, a false count would ruin the deviation.
+          // No lower threshold outside the range, where a false count would inflate the variance.
           boolean isBeside =
               !isOutside(from)
                   && to - from <= SHORT

@@ -28,25 +28,30 @@ import java.util.stream.IntStream;
 
 /**
  * The statistics of a table: one histogram for each numeric column, one for the label, and the
- * number of people. Their cells follow from the schema alone.
+ * number of people. Their bins ("cells") depend only on the schema, so that all partners' counts
+ * can be summed. The run's preprocessing is derived from that sum.
  */
 public final class TableHistograms {
 
-  /** What a person adds to each histogram. Its rows share that equally. */
+  /** The fixed-point weight of one person in each histogram. The person's rows share it equally. */
   public static final long PERSON = 1 << 16;
 
   public static final int MAX_COLUMNS = 1000;
 
-  /** In a training with noise, each further ramp adds noise. */
+  /**
+   * The most bins in a column's encoding under differential privacy, where each input adds noise.
+   */
   private static final int MAX_NOISY_RAMPS = 16;
 
   /** People are also counted by their number of rows: 1, 2, 4 and so on, up to 65,536. */
   private static final int SIZES = 17;
 
-  /** A class of fewer people, times {@link Result#noise}, drowns in the noise of training. */
+  /**
+   * A class needs this many people, times {@link Result#noise}, to be learnable despite the noise.
+   */
   private static final int LEARNABLE = 100;
 
-  /** The largest share over the smallest. So no class weighs ten times less than another. */
+  /** The largest ratio between class shares, which keeps class weights within a factor of ten. */
   private static final int MAX_UNEVEN = 100;
 
   /** A range that clips a larger share of the people is wrong. */
@@ -55,7 +60,7 @@ public final class TableHistograms {
   /** A larger share of people without a known label suggests that the schema lacks a class. */
   private static final double MAX_SKIPPED = 0.2;
 
-  /** The same, if a class seems to be empty. */
+  /** Replaces {@link #MAX_SKIPPED} if a listed class seems to be empty. */
   private static final double MAX_SKIPPED_BESIDE_EMPTY = 0.01;
 
   /** Marks a missing number, because inputs are never NaN. */
@@ -63,9 +68,11 @@ public final class TableHistograms {
 
   /**
    * @param people an estimate, at least 1
-   * @param rows an estimate; for a training with noise, the same as {@code people}
-   * @param noise the root of the number of keepers, divided by mu of statistics and training
-   * @param contradictions why a training with these classes and ranges would waste its budget
+   * @param rows an estimate; for a training with differential privacy, the same as {@code people}
+   * @param noise the noise level: the square root of the number of keepers, divided by the Gaussian
+   *     privacy parameter mu of statistics and training together
+   * @param contradictions why a training with these classes and ranges would waste its privacy
+   *     budget
    */
   public record Result(
       Proposal proposal, long people, long rows, double noise, List<String> contradictions) {}
@@ -78,21 +85,25 @@ public final class TableHistograms {
   private final List<Cells> columns = new ArrayList<>();
   private final Cells target;
 
-  /** The sum has the columns, then any {@link #SIZES}, then the people, then the label. */
+  /**
+   * The index of the count of people in the summed vector. The columns' histograms and any {@link
+   * #SIZES} precede it, and the label's histogram follows.
+   */
   private final int peopleAt;
 
   private final boolean trainsWithNoise;
 
   /**
-   * @param asked the schema. The outer knots of a column give its cells, and categories and classes
-   *     stay
+   * @param asked the schema. A numeric column's range determines its cells; categories and classes
+   *     are kept as listed
    * @param trainsWithNoise whether the training has differential privacy. Otherwise its steps
    *     depend on the number of rows, so those are counted, too
    */
   public TableHistograms(DataSpec asked, boolean trainsWithNoise) {
     this.asked = asked;
     this.trainsWithNoise = trainsWithNoise;
-    // With noise, a stated range is a limit on purpose. Any other may just be that of one site.
+    // With differential privacy, a declared range is a deliberate limit. Any other range may just
+    // be that of one site.
     boolean clips =
         trainsWithNoise
             && asked.columns().stream()
@@ -146,11 +157,12 @@ public final class TableHistograms {
   }
 
   /**
-   * A table as {@link #ofPerson} takes it. Before a training with noise, no value makes this fail.
-   * Otherwise a frequent class that the schema lacks does, as it would in that training.
+   * Prepares a table for {@link #ofPerson}. If the training has differential privacy, no value
+   * makes this fail. Otherwise a frequent class that the schema lacks does, as it would in
+   * training.
    *
    * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or for windows before a
-   *     training with noise
+   *     training with differential privacy
    */
   public Dataset preprocess(Dataset table) {
     if (trainsWithNoise && table.width() > 1) {
@@ -159,13 +171,13 @@ public final class TableHistograms {
     Shape input = new Shape(raw.inputs(), 1, 1);
     Dataset rows = trainsWithNoise ? table : TableSamples.withoutWindows(table);
     if (!trainsWithNoise) {
-      rows.preprocessPrivately(raw, input); // fails now, while a mapping can still mend the counts
+      rows.preprocessPrivately(raw, input); // fail before wrong counts are published
     }
     return rows.preprocessByRecord(raw, input).noting(SchemaSkew.ofTarget(table, asked));
   }
 
   /**
-   * Like {@link #preprocess}, for an open run, which may read any column.
+   * Like {@link #preprocess}, for a run without secure aggregation, which may read any column.
    *
    * @throws DataFormatException if a column is missing
    */
@@ -179,7 +191,7 @@ public final class TableHistograms {
     long[] sum = ofRows(rows);
     Arrays.setAll(sum, i -> sum[i] / rows.size());
     if (!trainsWithNoise) {
-      // The two nearest sizes share the person, so that their mean is its number of rows.
+      // Split the person between the two nearest powers of two, so that the mean row count is kept.
       int size = Math.min(rows.size(), (1 << (SIZES - 1)) - 1);
       int lower = Integer.highestOneBit(size);
       int cell = peopleAt - SIZES + Integer.numberOfTrailingZeros(lower);
@@ -214,7 +226,8 @@ public final class TableHistograms {
   }
 
   /**
-   * Reads the sum of all agents. Partners repeat this, and get the same bits.
+   * Derives the preprocessing from the summed histograms. It is deterministic, so that partners can
+   * verify it.
    *
    * @param deviation of the noise in each value of the sum
    * @param noise as in the result
@@ -275,7 +288,10 @@ public final class TableHistograms {
     return new Result(new Proposal(labelled, notes.list()), people, rows, noise, contradictions);
   }
 
-  /** Leaves out the sizes that may be mere noise, because a false large one would dominate. */
+  /**
+   * Estimates the mean number of rows per person. It ignores counts that may be mere noise, because
+   * a false count of a large size would dominate.
+   */
   private double rowsPerPerson(double[] counts, double spread, Notes notes) {
     double people = 0;
     double rows = 0;
@@ -294,7 +310,10 @@ public final class TableHistograms {
     return people == 0 ? 1 : rows / people;
   }
 
-  /** A misspelt class shows as an empty class and as skipped people, even if they are few. */
+  /**
+   * Explains the problem if too many people lack a usable label. The limit is lower if a class is
+   * empty, because that suggests a misspelt class.
+   */
   private Optional<String> skipping(double[] counts, double spread, long people) {
     double skipped = counts[length() - 1];
     List<String> empty =
@@ -302,10 +321,10 @@ public final class TableHistograms {
             .filter(c -> counts[peopleAt + 1 + c] < 3 * spread)
             .mapToObj(asked.classes()::get)
             .toList();
-    // Honest tables lack some labels, and the sum cannot tell those from unlisted ones.
+    // Correct tables lack some labels, too, and missing and unlisted labels share one count.
     double ofClasses =
         empty.isEmpty() ? Math.max(MAX_SKIPPED, asked.leftOut()) : MAX_SKIPPED_BESIDE_EMPTY;
-    // A number to predict has no list that could lack something, but its cells may be words.
+    // A regression target has no unlisted classes, but its cells may not be numeric.
     double allowed = asked.target().isPresent() ? 0.5 : ofClasses;
     if (skipped <= Math.max(4 * spread, allowed * people)) {
       return Optional.empty();
@@ -323,8 +342,9 @@ public final class TableHistograms {
   }
 
   /**
-   * In a small table, only one frequent value may stand out. Partners would refuse a scaling by
-   * that value alone.
+   * Estimates a column's distribution. For a training without differential privacy, it covers about
+   * 95 % of the people. Otherwise one frequent value could set the scaling, which partners would
+   * refuse.
    */
   private SortedMap<Double, Long> values(Cells cells, double[] counts, double spread) {
     double filled = counts[peopleAt] - counts[cells.of(MISSING)];
@@ -337,7 +357,8 @@ public final class TableHistograms {
     SortedMap<Double, Long> values = values(cells, counts, spread);
     double missing = counts[cells.of(MISSING)];
     Moments moments = Moments.of(values);
-    // Noise can hide a long tail, and a training without noise refuses the huge inputs that follow.
+    // Noise can hide a long tail, so the deviation gets a floor. Otherwise inputs could be huge,
+    // which a training without differential privacy refuses.
     List<Double> knots = asked.ramps().orElseThrow().knots();
     double hiddenShare = trainsWithNoise ? 0 : spread / Math.max(1, counts[peopleAt]);
     double leastDeviation =
@@ -361,7 +382,10 @@ public final class TableHistograms {
     return Moments.target(new double[] {mean - deviation, mean + deviation}).in(own.unit());
   }
 
-  /** Raises tiny shares, because a heavy class lowers what people of all other classes add. */
+  /**
+   * Estimates the class shares. Tiny ones are raised, because one large class weight would shrink
+   * the contributions of all other classes.
+   */
   private List<Double> shares(double[] counts, double spread, double learnable, Notes notes) {
     double[] ofClass = Arrays.copyOfRange(counts, peopleAt + 1, length() - 1);
     List<String> rare =

@@ -14,13 +14,14 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * All that was guessed about a table when its owner agreed. Later exports are read by it, because
- * one more row could tip a guess, and so change far more than its own part of a sum. The owner's
- * {@value TableOptions#FILE} still counts more. Partners store it as JSON.
+ * The file formats and column types that were inferred when a table's owner consented. Later
+ * exports reuse them, because one new row could otherwise flip an inference, and so change the
+ * inputs of all rows. The owner's {@value TableOptions#FILE} overrides them. Partners store the
+ * schema as JSON.
  *
  * @param formats by the name of the file
  * @param columns by their title
- * @param person the title of the column that names people
+ * @param person the title of the column that identifies people
  * @param rows of the last good export
  */
 public record AgreedSchema(
@@ -32,13 +33,11 @@ public record AgreedSchema(
   /** The file in a partner's directory. */
   public static final String FILE = "agreed-schema.json";
 
-  /**
-   * An export that loses a larger share of its rows, or of a column's numbers, to damage is bad.
-   */
+  /** An export is refused if damage costs a larger share of its rows, or of a column's numbers. */
   private static final double MAX_LOST = 0.1;
 
   /**
-   * The guesses about one column.
+   * What was inferred about one column.
    *
    * @param options the owner's options that they depend on
    * @param unique whether no value occurred twice
@@ -58,10 +57,10 @@ public record AgreedSchema(
       long numbers) {}
 
   /**
-   * The schema that data were read by, with guesses for whatever it lacked; empty unless they are a
-   * table.
+   * The schema with which these data were read, extended by any new columns; empty unless they are
+   * a table.
    *
-   * @param marksAdded whether runs need a yes to read a column that it lacked
+   * @param marksAdded whether runs need the owner's consent to read a new column
    */
   public static Optional<AgreedSchema> of(Dataset data, boolean marksAdded) {
     return TableSamples.of(data).map(samples -> of(data, samples, marksAdded));

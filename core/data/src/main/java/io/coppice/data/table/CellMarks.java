@@ -6,15 +6,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What the cells of a column say about the notation of their file. {@code 1.850} has two readings;
- * other cells of the column may prove one of them.
+ * Collects evidence on whether a column uses a decimal point or a decimal comma. {@code 1.850} is
+ * ambiguous, but other cells may settle it.
  */
 public final class CellMarks {
 
-  /** A column of numbers may have some other cells. */
+  /** The share of cells that must be numbers for a column to count as numeric. */
   static final double NUMBERS = 0.9;
 
-  /** A cell with two readings, and its line. */
+  /** An ambiguous cell, and its line. */
   public record Doubt(String text, long line) {}
 
   private final long[] proofs = new long[Notation.values().length];
@@ -26,7 +26,7 @@ public final class CellMarks {
   private boolean hasThousands;
   private Doubt first;
 
-  /** What follows the numbers, such as "cm", and these numbers alone; empty without a unit. */
+  /** The unit after the numbers, such as "cm"; empty if there is none. */
   private String unit = "";
 
   private CellMarks measured;
@@ -115,7 +115,7 @@ public final class CellMarks {
     return measured != null && measured.cells >= NUMBERS * cells ? unit : "";
   }
 
-  /** Returns the marks of this column without its unit. */
+  /** Returns the evidence from this column's cells with their unit removed. */
   public CellMarks withoutUnit() {
     return unit().isEmpty() ? this : measured;
   }
@@ -131,14 +131,14 @@ public final class CellMarks {
     return isNumber(notation) && percents > 0 && percents < NUMBERS * cells;
   }
 
-  /** Cells that only this notation can read. */
+  /** Counts the cells that only this notation can parse. */
   public long proofs(Notation notation) {
     return isNumber(notation) ? proofs[notation.ordinal()] : 0;
   }
 
   /**
-   * Cells whose reading follows from others: 1850 without a mark means that 1.850 has decimals, and
-   * 950 that it has thousands.
+   * Counts the ambiguous cells for which other cells suggest this notation. Beside 1850, the cell
+   * 1.850 probably has decimals; beside 950, a thousands separator.
    */
   public long hints(Notation notation) {
     if (!isNumber(notation) || !(hasThousands || hasHundreds)) {
@@ -148,7 +148,7 @@ public final class CellMarks {
     return decimalOrThousands.getOrDefault(hasThousands ? notation : other, 0L);
   }
 
-  /** The first cell with two readings. */
+  /** The first ambiguous cell. */
   public Optional<Doubt> doubt() {
     return isNumber(Notation.POINT) ? Optional.ofNullable(first) : Optional.empty();
   }

@@ -38,17 +38,19 @@ public final class ChangeLog {
   private static final Predicate<String> SOFT_DELETE =
       oneOf("((.*\\.)?_\\w*|is_?)deleted(_?at)?|deleted_?at");
 
-  /** Some tables have an impossible date where nothing was deleted. */
+  /** Values of a deletion marker that mean "not deleted", including placeholder dates. */
   private static final Predicate<String> NOT_DELETED =
       oneOf("false|f|no|n|0([.,]0+)?|nat|(000[01]-|(1900|1970)-01-01|9999-).*");
 
   private static final MissingValues MISSING = MissingValues.with(List.of());
 
-  /** Connect writes a decimal's digits like this. Longer values are hashes or identifiers. */
+  /**
+   * Short Base64, in which Kafka Connect writes decimals. Longer values are hashes or identifiers.
+   */
   private static final Predicate<String> BASE64 =
       oneOf("([a-z0-9+/]{4}){0,2}[a-z0-9+/]{2}([a-z0-9+/][a-z0-9+/=]|==)");
 
-  /** The column of a key that has no fields. */
+  /** The column name for a Kafka record key that is a single value. */
   public static final String KEY = "kafka_key";
 
   private static final Predicate<String> OPERATION = oneOf("_*(cdc_?)?op(eration)?(_?type)?");
@@ -79,7 +81,7 @@ public final class ChangeLog {
    * Checks training or test data. Ignored columns count, because ignoring them only hides the
    * fault.
    *
-   * @throws DataFormatException if the table has changes
+   * @throws DataFormatException if the table is a change log
    */
   static void check(Table table) {
     Notes notes = table.notes();
@@ -131,7 +133,7 @@ public final class ChangeLog {
     return SOFT_DELETE.test(title) && !title.startsWith("before.");
   }
 
-  /** Whether a cell of such a column does so. It may be null. */
+  /** Whether a cell of a deletion marker column marks its row as deleted. The cell may be null. */
   static boolean meansDeleted(Object cell) {
     String text = Objects.toString(cell, "").strip();
     return !MISSING.contain(text) && !MissingValues.isNoNumber(text) && !NOT_DELETED.test(text);
@@ -149,7 +151,10 @@ public final class ChangeLog {
     return inserts + changes > CellMarks.NUMBERS * column.filled() && (hasImages || changes > 0);
   }
 
-  /** A record without a value deletes an earlier one, but a file lacks the key that tells which. */
+  /**
+   * Refuses a tombstone in training data, because the file lacks the key of the row that it
+   * deletes.
+   */
   public static void checkTombstone(Path file, TableOptions options) {
     if (!options.mapping().isForNewRows()) {
       throw refusal(file, "null records (tombstones)", "");

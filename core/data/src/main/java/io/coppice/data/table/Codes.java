@@ -26,7 +26,7 @@ final class Codes {
 
   private Codes() {}
 
-  /** The column must know its words. */
+  /** Whether a column holds codes. It must have been read with its cells' text. */
   static boolean areIn(Column column) {
     String title = ColumnRole.title(column.title());
     if (column.different() <= 2 || ColumnRole.namesSeries(column.title())) {
@@ -39,7 +39,7 @@ final class Codes {
               || letters(column) > 0
               || haveFavourites(column));
     }
-    // Pseudonyms look alike. Taking them for codes would cost privacy, so this needs more evidence.
+    // Pseudonyms resemble codes. Mistaking them would harm privacy, so this needs more evidence.
     boolean isMixed = 2 * column.range().getCount() > column.filled();
     return (title.endsWith(" code")
             || (!ColumnRole.mayName(column.title())
@@ -68,7 +68,8 @@ final class Codes {
   }
 
   /**
-   * Whether three values are common, and far more so than the median. Few people have so many rows.
+   * Whether three values are far more frequent than the median one. That is typical of codes, but
+   * not of person identifiers.
    */
   private static boolean haveFavourites(Column column) {
     List<Integer> counts =

@@ -28,26 +28,24 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
- * The cells of a column, as numbers and as words: only the run's definition says which of the two
- * counts. Words are numbered, because most columns repeat a few.
+ * The cells of a column, kept both as numbers and as text ("words"), because only the run decides
+ * whether the column is numeric or categorical. The text is dictionary-encoded to save memory.
  */
 public final class Column {
 
   /** A column with more different words holds codes or free text. */
   public static final int MAX_CATEGORIES = 100;
 
-  /** The word of an empty cell. */
+  /** The dictionary index of an empty cell. */
   public static final int EMPTY = 0;
 
-  /** With more different numbers, a column holds measurements, and needs no words. */
+  /** With more distinct numbers, a column holds measurements, and its text need not be kept. */
   private static final int MAX_NUMBERS = 10_000;
 
-  /**
-   * A value that stands for missing values is this far off, compared to the range of all others.
-   */
+  /** A missing-value code lies this far from the other values, in multiples of their range. */
   private static final int FAR = 3;
 
-  /** Nines, and the limits of integers as floats have them. These need not be as far off. */
+  /** Common missing-value codes: nines and integer limits. They need not be as {@link #FAR} off. */
   private static final Set<Long> USUAL_CODES =
       Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
 
@@ -78,7 +76,7 @@ public final class Column {
   private boolean areWhole = true;
   private boolean ascends = true;
 
-  /** Null until somebody asks, because it depends on all cells. */
+  /** Computed lazily, because it depends on all cells. */
   private ColumnRole role;
 
   private Boolean holdsCodes;
@@ -88,14 +86,17 @@ public final class Column {
   private MissingValues missingValues = MissingValues.with(List.of());
   private boolean isKept;
 
-  /** The rows whose word was taken for a missing value, such as NA. A run may list that word. */
+  /**
+   * The rows whose word was taken for a missing value, such as NA. They are remembered, because a
+   * run may list that word as a category.
+   */
   private final Map<String, BitSet> guessedMissing = new HashMap<>();
 
-  /** Null until somebody asks, too. */
+  /** Caches {@link #missingValueCodes}; null before the first call. */
   private Set<Float> codes;
 
   /**
-   * @param keepsWords whether to know the text of any number, because it may name a file or a
+   * @param keepsWords whether to keep the text of every number, because it may name a file or a
    *     person
    */
   Column(String name, boolean keepsWords) {
@@ -104,7 +105,10 @@ public final class Column {
     this.keepsWords = keepsWords;
   }
 
-  /** Takes what the owner has stated or agreed to. Call it before the first cell. */
+  /**
+   * Applies the owner's options, and the column type stored at consent. Call it before the first
+   * cell.
+   */
   void follow(TableOptions options) {
     declared = options.schema().column(title);
     agreed = options.guess(title);
@@ -122,7 +126,8 @@ public final class Column {
     } else if (isKept) {
       role = ColumnRole.VALUES;
     } else if (declared.isPresent()) {
-      // A schema may be from somebody else, so only 'keep' opens a column such as "patient".
+      // A schema may come from somebody else, so only the owner's 'keep' option can make a column
+      // such as "patient" a feature.
       ColumnRole stated = declared.get().kind().role;
       role = ColumnRole.isPerson(title) && stated != ColumnRole.PEOPLE ? null : stated;
     }
@@ -192,7 +197,7 @@ public final class Column {
     return name;
   }
 
-  /** What the file calls it. */
+  /** The column's name in the file, before any renaming. */
   public String title() {
     return title;
   }
@@ -212,7 +217,7 @@ public final class Column {
     return withWords(row -> mapped.get(word(row)));
   }
 
-  /** This column as a run with these categories reads it: none of them is a missing value. */
+  /** Returns this column with cells such as NA restored, if a run lists them as categories. */
   Column listing(List<String> categories) {
     if (guessedMissing.isEmpty() || !hasWords()) {
       return this;
@@ -258,7 +263,7 @@ public final class Column {
    * Adds a cell.
    *
    * @param text without blanks around it; empty for a missing value
-   * @param number NaN if the text is none
+   * @param number NaN if the text is not a number
    */
   void add(String text, float number) {
     if (size == numbers.length) {
@@ -300,7 +305,8 @@ public final class Column {
       if (!isMeasurement()) {
         keepsWords = true;
       } else if (agreed.isPresent()) {
-        // One more number must not take the words of all other rows, so further ones share a word.
+        // Further numbers share one entry. Dropping the dictionary would let one row change all
+        // others.
         return newWord(FURTHER_NUMBERS, Float.NaN);
       } else {
         forgetWords();
@@ -315,7 +321,7 @@ public final class Column {
     return id;
   }
 
-  /** Whether the cells so far are numbers that neither name anybody nor tell the time. */
+  /** Whether the cells so far are numbers, but neither identifiers nor timestamps. */
   private boolean isMeasurement() {
     return !ColumnRole.mayTellTime(name, dictionary.get(1))
         && (agreed.isPresent() || (looksNumeric() && range.getMin() < ColumnRole.LONG));
@@ -335,8 +341,8 @@ public final class Column {
   }
 
   /**
-   * The cells of the file tell people apart, so no edit of the schema may turn a person into a new
-   * one.
+   * Saves the cells before a schema changes them. People are recognised by a hash of the original
+   * cells, so that editing the schema does not make them look new.
    */
   private void keepOriginal() {
     if (original == this) {
@@ -361,7 +367,7 @@ public final class Column {
     dictionary.clear();
   }
 
-  /** Some tools write whole numbers as 3.0. */
+  /** Turns 3.0 into 3, because some tools write whole numbers with decimals. */
   public static String plain(String text, float number) {
     if (number == Math.rint(number) && text.endsWith("0") && WHOLE.matcher(text).matches()) {
       String whole = text.replaceFirst("[.,]0+$", "");
@@ -370,11 +376,11 @@ public final class Column {
     return text;
   }
 
-  /** Whole numbers with a zero in front are names, such as postal codes. */
+  /** Whether a cell is digits with a leading zero, like a postal code, and so not a quantity. */
   private static boolean isCode(String text) {
     return text.length() > 1
         && text.charAt(0) == '0'
-        && text.charAt(1) != '.' // most cells, and this is quick
+        && text.charAt(1) != '.' // a fast exit for decimals such as 0.5
         && text.chars().allMatch(c -> c >= '0' && c <= '9');
   }
 
@@ -430,7 +436,7 @@ public final class Column {
     return missing;
   }
 
-  /** False for measurements with many different numbers. */
+  /** Whether the cells' text is kept. It is dropped for measurements with many distinct values. */
   public boolean hasWords() {
     return !dictionary.isEmpty();
   }
@@ -461,12 +467,12 @@ public final class Column {
     return dictionary;
   }
 
-  /** Cells such as {@code <2.0}. */
+  /** The number of cells with a comparison sign, such as {@code <2.0}. */
   int limits() {
     return limits;
   }
 
-  /** Cells with a value. */
+  /** The number of cells with a value. */
   public int filled() {
     return size - missing;
   }
@@ -486,14 +492,16 @@ public final class Column {
     return areWhole;
   }
 
-  /** Whether the numbers are those of all rows in any order, or of some rows in their order. */
+  /**
+   * Whether the column looks like a row index: strictly ascending, or shuffled consecutive numbers.
+   */
   boolean countsRows() {
     return ascends || (different() == filled() && range.getMax() - range.getMin() + 1 == filled());
   }
 
   /**
-   * Whether nearly all cells are numbers, and none is a name such as a postal code. Limits alone
-   * are words: {@code <50} and {@code >50} differ.
+   * Whether the column is numeric, by declaration or because nearly all cells are numbers. Postal
+   * codes are categorical, and so is a column with only cells such as {@code <50} and {@code >50}.
    */
   public boolean isNumber() {
     return isDeclared(ColumnSchema.Kind.NUMBER)
@@ -501,7 +509,7 @@ public final class Column {
         || (looksNumeric() && !holdsCodes());
   }
 
-  /** Whether it has enough different numbers to name people. */
+  /** Whether it has enough distinct numbers to be an identifier of people. */
   public boolean hasManyNumbers() {
     return isNumber() && different() >= ColumnRole.MANY;
   }
@@ -600,7 +608,10 @@ public final class Column {
     role = given;
   }
 
-  /** The words of at least five rows. Messages may reach a log, so they show no others. */
+  /**
+   * The values that occur in at least five rows. Messages show no others, because they may be
+   * logged.
+   */
   public List<String> frequentWords() {
     Map<String, Integer> counts = counts();
     return counts.keySet().stream()

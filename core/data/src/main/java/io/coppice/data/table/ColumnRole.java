@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
  */
 public enum ColumnRole {
   VALUES(""),
-  /** The user has named it. */
+  /** The user has chosen it to group rows, with the option {@code together}. */
   TOGETHER("groups rows"),
   PEOPLE("identifies people"),
   THINGS("looks like an identifier"),
@@ -20,19 +20,23 @@ public enum ColumnRole {
   DATES("holds dates or times"),
   UNUSED("is unused in the schema");
 
-  /** With this many distinct names, a column identifies people, however many rows each has. */
+  /**
+   * With this many distinct identifiers, a column identifies people, however many rows each has.
+   */
   public static final int MANY = 50;
 
   /** Up to this many codes, such as A1 to A10, are a category. */
   private static final int FEW = 10;
 
-  /** Seconds from 1970 to 2001. Times since then are below twice as many. */
+  /** The Unix time of September 2001. Numbers up to twice this look like timestamps. */
   private static final double SECONDS = 1e9;
 
-  /** No measurement has so many digits, but phones and accounts do. */
+  /** Numbers this large are identifiers, such as phone or account numbers, and not measurements. */
   static final double LONG = 1e12;
 
-  /** A noun alone, or with a word such as "id". So "days in hospital" is no name. */
+  /**
+   * Matches a noun alone, or with a word such as "id". So "days in hospital" is not an identifier.
+   */
   private static final String NOUN =
       "%1$s|(.* )?(%1$s) ?(id|nr|no|nbr|num|number|nummer|code|key|name)|id (%1$s)";
 
@@ -70,7 +74,7 @@ public enum ColumnRole {
       "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r"
           + "|material|soil|species|breed|variety)";
 
-  /** Titles that describe a row, so that many different values do not make them names. */
+  /** Titles of descriptive columns, which are not identifiers even with many distinct values. */
   private static final String DESCRIPTION =
       "(.* )?(medications?|medicines?|meds?|drugs?|medikament|treatment|therapy|procedure|surgery"
           + "|diagnos[ei]s|disease|condition|symptoms?|allerg(y|ies)|complaint|reason|product"
@@ -101,12 +105,12 @@ public enum ColumnRole {
           + "((train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out)([-_ ]?(set|data))?";
   private static final String FLAG = "(?i)[01yn]|yes|no|true|false";
 
-  /** P001, a hash, an address for mail, or Ann Lee. */
+  /** Cells that look like identifiers: P001, a hash, an email address, or Ann Lee. */
   private static final Pattern NAME =
       Pattern.compile(
           "\\p{L}[\\p{L}_ #-]*\\d+|0\\d+|[0-9a-f-]{16,}|[^@]+@.+|\\p{Lu}[\\p{L}.]+,? \\p{Lu}\\S+");
 
-  /** M01 is a name even among few: its zero leaves room for more. */
+  /** Zero-padded values such as M01, which are identifiers even if there are only a few. */
   private static final String COUNTED = "\\p{L}+[-_ ]?0\\d+";
 
   private static final String DATE =
@@ -126,7 +130,7 @@ public enum ColumnRole {
     return this == TOGETHER || this == PEOPLE || this == THINGS;
   }
 
-  /** Whether a column with this title must know all its values, however many there are. */
+  /** Whether a column with this title could be an identifier, so that all its text must be kept. */
   static boolean mayName(String column) {
     return isLikelyName(column) || title(column).matches(UNIQUE);
   }
@@ -136,25 +140,31 @@ public enum ColumnRole {
     return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED));
   }
 
-  /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */
+  /** Whether a column identifies people beyond doubt, even if its owner keeps it as a feature. */
   static boolean surelyNamesPeople(Column column) {
     return title(column.title()).matches(String.join("|", PERSON, ID, NUMBERED))
         && column.different() >= MANY;
   }
 
-  /** Whether the title of a label says that its numbers are names. */
+  /** Whether the title of a numeric label suggests class ids, and not a regression target. */
   static boolean namesClasses(Column label) {
     return title(label.title()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
   }
 
-  /** Whether a column names a few places, each with many people. Many sites may be homes. */
+  /**
+   * Whether a column names a few places, each with many people. Many places could be people's
+   * homes.
+   */
   static boolean namesPlaces(Column column) {
     return column.role() == THINGS
         && column.different() < MANY
         && title(column.title()).matches(PLACE);
   }
 
-  /** Whether those places hold the rows, as hospitals do. A region may well be a feature. */
+  /**
+   * Whether a column names the sites that collected the rows, such as hospitals. Other places, such
+   * as regions, may be features.
+   */
   public static boolean namesSites(Column column) {
     return namesPlaces(column) && title(column.title()).matches(THING);
   }
@@ -170,7 +180,7 @@ public enum ColumnRole {
         && (hasDates || (title.matches(TIME) && column.isNumber()));
   }
 
-  /** Whether a column of numbers counts from a fixed day. */
+  /** Whether a numeric column holds absolute times, such as Unix time, and not durations. */
   static boolean isTimestamp(Column column) {
     return column.range().getMin() >= SECONDS || title(column.title()).matches("time ?stamp.*");
   }
@@ -186,8 +196,8 @@ public enum ColumnRole {
   }
 
   /**
-   * Whether a title such as "cow_id" or "case no" may name people, unlike known places, things and
-   * codes.
+   * Whether a title such as "cow_id" or "case no" may identify people, unlike known places, things
+   * and codes.
    */
   static boolean isKey(String column) {
     String title = title(column);
@@ -210,12 +220,18 @@ public enum ColumnRole {
     return mayTellTime(column, cell) && !title(column).matches(BIRTH);
   }
 
-  /** Whether a column with this title and cell must know all its values, to order the rows. */
+  /**
+   * Whether a column with this title and cell could hold times, so that its exact text must be
+   * kept.
+   */
   static boolean mayTellTime(String column, String cell) {
     return title(column).matches(TIME) || isDate(cell) || cell.matches("1\\d{9}(\\d{3})?");
   }
 
-  /** Whether a column seems to hold the time until an event, which one of the others may tell. */
+  /**
+   * Whether a column seems to hold a survival time. An ambiguous title counts only if one of the
+   * other columns is an event indicator.
+   */
   public static boolean isSurvivalTime(Column column, List<Column> others) {
     String title = title(column.title());
     boolean fits =
@@ -233,7 +249,7 @@ public enum ColumnRole {
     return column.different() <= 3 && title(column.title()).matches(EVENT);
   }
 
-  /** Whether a column says who or where somebody is. Few people want to predict that. */
+  /** Whether a column is an identifier or a demographic attribute, and so an unlikely label. */
   static boolean isBackground(Column column) {
     return column.role().isName()
         || title(column.title())
@@ -255,7 +271,7 @@ public enum ColumnRole {
     boolean isNumber = column.isNumber();
     // Trials number their patients by site: 12.07 is the seventh of site 12.
     boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
-    // One odd name must not turn all others into measurements.
+    // A few identifiers with a fraction must not make the column count as measurements.
     boolean areWhole = column.areWhole() || (mayName(column.title()) && has(column, "\\d+"));
     if (column.filled() == 0
         || (column.declared().isEmpty() && column.holdsCodes())
@@ -293,14 +309,17 @@ public enum ColumnRole {
     return column.countsRows() ? ROWS : isName ? THINGS : VALUES;
   }
 
-  /** One "pending" among yes and no must not make three people of a column "donor". */
+  /**
+   * Whether a column holds yes and no, perhaps with a few other values. A column "donor" with yes,
+   * no and pending must not be taken for the identifiers of three people.
+   */
   private static boolean isFlag(Column column) {
     return column.different() <= FEW
         && (column.count(word -> word.matches(FLAG)) >= CellMarks.NUMBERS * column.filled()
             || column.count(word -> word.matches(FLAG) && word.length() > 1) > 0);
   }
 
-  /** One person may have many rows. */
+  /** Whether at most one value repeats, as in an identifier where one person has many rows. */
   private static boolean isUniqueButForOne(Column column) {
     return column.different() >= RareValueSuppression.MIN_COUNTED
         && column.counts().values().stream().filter(rows -> rows > 1).count() <= 1;
@@ -314,13 +333,16 @@ public enum ColumnRole {
     return (areMany || has(column, COUNTED)) && !describes ? THINGS : VALUES;
   }
 
-  /** Whether most rows have a value of at most a twentieth of the rows. Few categories do. */
+  /**
+   * Whether most rows have a rare value, shared by at most 5 % of the rows. That suggests
+   * identifiers.
+   */
   private static boolean isSpread(Column column) {
     Map<String, Integer> counts = column.counts();
     return 2 * column.count(word -> 20L * counts.get(word) > column.filled()) < column.filled();
   }
 
-  /** Whether nearly all of the first thousand words have a form. */
+  /** Whether nearly all of the first thousand distinct values match a regular expression. */
   private static boolean has(Column column, String form) {
     List<String> words = column.dictionary().stream().skip(1).limit(1000).toList();
     long found = words.stream().filter(Pattern.compile(form).asMatchPredicate()).count();

@@ -59,7 +59,8 @@ public record ColumnSchema(
                 && range.getFirst() < range.getLast()
                 && range.stream().allMatch(Double::isFinite)),
         "its range must be two ascending numbers, such as [0, 120].");
-    // A guessed schema lists a code as a value, and its owner then only adds the gap.
+    // Drop missing-value codes, because owners add them to 'gaps' without removing them from
+    // 'values'.
     values =
         values.stream()
             .filter(Predicate.not(MissingValues.with(gaps).except(values)::contain))
@@ -71,14 +72,14 @@ public record ColumnSchema(
     return !range.isEmpty() || !values.isEmpty();
   }
 
-  /** NaN stays. */
+  /** Clips a number to the declared range, if there is one. NaN stays NaN. */
   float clip(float number) {
     return range.isEmpty()
         ? number
         : Math.clamp(number, range.getFirst().floatValue(), range.getLast().floatValue());
   }
 
-  /** The values without codes for gaps, in the words of the coalition. */
+  /** The categories without missing-value codes, mapped to the names that all partners share. */
   public Stream<String> categories(String title, TableOptions options) {
     return values.stream()
         .filter(Predicate.not(options.missingValues(title)::contain))
@@ -86,7 +87,9 @@ public record ColumnSchema(
         .distinct();
   }
 
-  /** The feature of a complete column, with the names of the coalition. */
+  /**
+   * The feature for a column with a range or values, mapped to the names that all partners share.
+   */
   public Feature feature(String title, TableOptions options) {
     String name = options.mapping().name(title);
     return kind == Kind.NUMBER

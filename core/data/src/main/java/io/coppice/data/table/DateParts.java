@@ -30,7 +30,9 @@ public final class DateParts {
    */
   private record Part(String words, int least, int most, TemporalUnit unit, TemporalUnit within) {
 
-    /** What titles of one date have in common, such as "arrival"; empty for another title. */
+    /**
+     * The title without this part's word: "arrival" for "arrival year". Empty if it lacks the word.
+     */
     Optional<String> rest(Column column) {
       String title = ColumnRole.title(column.title());
       String rest = title.replaceFirst("\\b(" + words + ")\\b", "").strip();
@@ -61,7 +63,7 @@ public final class DateParts {
     return PARTS.stream().anyMatch(part -> part.rest(column).isPresent() && part.fits(column));
   }
 
-  /** A new column of dates for each year that has finer parts. */
+  /** Builds a date column from each year column that comes with finer parts, such as a month. */
   static Stream<Column> joined(List<Column> columns) {
     return columns.stream()
         .flatMap(year -> PARTS.getFirst().rest(year).stream())

@@ -2,14 +2,14 @@ package io.coppice.data.table;
 
 import java.util.Arrays;
 
-/** How an owner expects runs to read a column. */
+/** The type as which a table's owner expects runs to read a column. */
 public enum ExpectedKind {
   NUMBERS("numbers"),
   WORDS("categories"),
-  /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
+  /** Either numeric or categorical: there are too few distinct numbers or filled cells to tell. */
   CODES("either kind"),
   UNREAD("not read"),
-  /** Declared in data.yaml. */
+  /** The table lacks the column, as data.yaml declares. */
   MISSING("missing");
 
   /** With more different numbers, a column holds measurements. */

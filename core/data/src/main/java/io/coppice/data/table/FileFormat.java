@@ -7,14 +7,14 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What the reader has guessed about a file. Later exports are read by it, so that no row decides
- * how another one is read.
+ * The detected format of a table's file. Later exports reuse it, so that no new row can change how
+ * other rows are parsed.
  *
  * @param encoding empty unless the file is text, like the separator
  * @param headerAt lines above the header; -1 without one
  * @param dataAt lines above the first row
  * @param units one for each title
- * @param quirks that the file had. Any other one is reported
+ * @param quirks irregularities that the file had. Any other one in a later export is reported
  */
 public record FileFormat(
     String encoding,
@@ -49,7 +49,7 @@ public record FileFormat(
         if (cell.indexOf('\n') >= 0 || cell.indexOf('\r') >= 0) {
           found.add(LINE_BREAK);
         }
-        // The second sign is a letter of UTF-8 that was read as Windows-1252.
+        // Look for replacement characters, and for UTF-8 that was decoded as Windows-1252.
         int lead = cell.indexOf('\u00c3');
         if (cell.indexOf('\uFFFD') >= 0
             || (lead >= 0 && lead + 1 < cell.length() && cell.charAt(lead + 1) > 127)) {

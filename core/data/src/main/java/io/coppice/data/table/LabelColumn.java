@@ -15,10 +15,10 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The column of a table that holds the classes: the one that somebody names, or that the test data
- * lack, or with a usual name, or the only one with few values.
+ * The label column of a table: the one that the user names, or that the test data lack, or with a
+ * usual name, or the only one with few values.
  *
- * @param column empty if nobody knows it
+ * @param column empty if none was found
  * @param remark why it is this column, and which others could be meant; a question if there is none
  */
 public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) {
@@ -32,18 +32,20 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
   /** Columns with more values are rarely classes. */
   private static final int MAX_CLASSES = 20;
 
-  /** As in ImageNet. More numbers are no classes, whatever their title. */
+  /**
+   * The most class ids, as in ImageNet. More distinct numbers mean regression, whatever the title.
+   */
   private static final int MAX_NUMBERED = 1000;
 
   private static final int MAX_SHOWN = 4;
 
-  /** A length in characters. */
+  /** Longer lists of values are not shown in messages. */
   private static final int MAX_LIST_CHARS = 100;
 
   /**
    * Finds the column.
    *
-   * @param name of the column in the run; a name in data.yaml counts more
+   * @param name of the column in the run; a name in data.yaml takes precedence
    */
   public static LabelColumn of(Table table, Optional<String> name) {
     Optional<String> wanted = title(table, name);
@@ -139,8 +141,8 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
   }
 
   /**
-   * The column that a competition's test data lack; empty if somebody has chosen one, or if it is
-   * not a single one. Some test data have the label, and lack only what names the rows.
+   * Infers the label as the only possible column that the test data lack, as in competitions. Empty
+   * if there is no single one, or the user has chosen a label.
    */
   static Optional<LabelColumn> missingIn(Table test, Table table) {
     List<Column> missing =
@@ -158,14 +160,17 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
     return Optional.of(new LabelColumn(Optional.of(label), Optional.of(remark)));
   }
 
-  /** Many classes look like the names of things. */
+  /**
+   * Whether a column could be the label. That includes repeated text that was taken for an
+   * identifier, as happens with many classes.
+   */
   private static boolean mayBeLabel(Column column) {
     boolean repeatsWords = !column.isNumber() && column.different() < column.filled();
     return column.role() == ColumnRole.VALUES
         || (column.role() == ColumnRole.THINGS && repeatsWords);
   }
 
-  /** Why a table cannot be learned. */
+  /** The error message for a table with a single column. */
   static String onlyOne(Table table) {
     return format(
         "%s has only the column %s; training needs a label column and at least one feature.",
@@ -200,10 +205,9 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
   }
 
   /**
-   * The classes of some rows, or the numbers to predict.
+   * The classes or regression targets of some rows.
    *
-   * @param areNumbers whether the run predicts a number; empty without a run, when many different
-   *     ones say so
+   * @param areNumbers whether the run is a regression; empty to infer that from the values
    */
   public Labels labels(Table table, int[] rows, Optional<Boolean> areNumbers) {
     if (column.isEmpty()) {
@@ -227,7 +231,10 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
     return labels.build();
   }
 
-  /** Many different numbers are a quantity, unless the title says that they number classes. */
+  /**
+   * Whether the label is a regression target. Unless the owner says otherwise, many distinct
+   * numbers are one, except under a title that suggests class ids.
+   */
   private static boolean isQuantity(Table table, Column label) {
     if (table.options().predict().isPresent()) {
       return table.options().predict().get().equals("number");
@@ -244,7 +251,7 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
         || (label.isNumber() && label.different() > MAX_CLASSES && !areCodes);
   }
 
-  /** Says how a label of many numbers is read, and how to get the other reading. */
+  /** Tells the user whether a numeric label means regression or classes, and how to change that. */
   public void noteGuess(TableOptions options, Labels labels, Notes notes) {
     if (options.predict().isEmpty()
         && column.orElseThrow().declared().isEmpty()
@@ -275,13 +282,13 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
     if (isNumber || !column.hasWords()) {
       return Float.isNaN(number) ? "" : String.valueOf(number);
     }
-    // In an agreed table, one overlong class must not make all rows unusable.
+    // In a later export, one overlong class name must not make all rows unusable.
     return column.agreed().isPresent() && column.text(row).length() > DataSpec.MAX_NAME_CHARS
         ? ""
         : column.text(row);
   }
 
-  /** The label as a number to predict. Rows without one have no label. */
+  /** Reads the labels as regression targets. Rows without a number are unlabelled. */
   private static Labels numbers(Table table, Column column, int[] rows) {
     double[] numbers = column.numbers(rows);
     if (numbers.length == 0

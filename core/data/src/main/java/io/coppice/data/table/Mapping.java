@@ -26,12 +26,13 @@ import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 
 /**
- * Translates an owner's titles, words and classes into those of its coalition: the keys {@code
- * columns}, {@code words}, {@code classes} and {@code missing} of {@value TableOptions#FILE}.
+ * Translates an owner's column names, categories and classes into those that all partners share:
+ * the keys {@code columns}, {@code words}, {@code classes} and {@code missing} of {@value
+ * TableOptions#FILE}.
  */
 /*
  * The mapping is applied after a table is read. So the file's own titles and cells decide what is
- * hidden, which column names people, and who is one person.
+ * hidden, which column identifies people, and who is one person.
  */
 public final class Mapping {
 
@@ -44,7 +45,9 @@ public final class Mapping {
 
   private final Path file;
 
-  /** New rows may lack columns and words, and are too few to show what a column is for. */
+  /**
+   * True for rows to predict, which may lack columns and categories, so that fewer checks apply.
+   */
   private final boolean isForNewRows;
 
   private final Map<String, String> columns = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
@@ -62,9 +65,9 @@ public final class Mapping {
   }
 
   /**
-   * Takes its keys out of a YAML document. It reads the text of the nodes, because YAML would turn
-   * {@code no} into false and {@code 010} into 8. Its keys may repeat, so that an owner can append
-   * the line that a message shows.
+   * Parses and removes the mapping's keys from a YAML document. It reads the text of the nodes,
+   * because YAML would turn {@code no} into false and {@code 010} into 8. Its keys may repeat, so
+   * that an owner can append the line that a message shows.
    */
   static Mapping takeFrom(MappingNode document, Path file) {
     Mapping found = new Mapping(file, false);
@@ -87,7 +90,7 @@ public final class Mapping {
             (value instanceof SequenceNode list ? list.getValue() : List.of(value))
                 .forEach(title -> found.missing.add(found.text(key, title)));
         default -> {
-          if (!others.add(key)) { // a second 'ignore' would open the columns of the first
+          if (!others.add(key)) { // a second 'ignore' would expose the columns that the first hides
             throw found.wrong(
                 entry.getKeyNode(), "'%s' occurs twice; merge the two into one line.", key);
           }
@@ -143,7 +146,7 @@ public final class Mapping {
     }
   }
 
-  /** This mapping of the training data for new rows, whose own entries count more. */
+  /** Combines the training data's mapping with that of rows to predict, which takes precedence. */
   Mapping forNewRows(Mapping own, Path where) {
     Mapping both = new Mapping(where, true);
     for (Mapping one : List.of(this, own)) {
@@ -155,7 +158,7 @@ public final class Mapping {
     return both;
   }
 
-  /** Where its owner adds a line. */
+  /** The options file that holds this mapping, for advice in messages. */
   public Path file() {
     return file;
   }
@@ -185,16 +188,17 @@ public final class Mapping {
     return columns.getOrDefault(title, title);
   }
 
-  /** Whether another column, or none, takes the place of the one with this title. */
+  /** Whether the mapping renames another column to this title, or declares this title missing. */
   boolean replaces(String title) {
     return Stream.concat(columns.values().stream(), missing.stream())
         .anyMatch(title::equalsIgnoreCase);
   }
 
   /**
-   * Changes a table that is completely read.
+   * Applies the mapping in place to a table that is completely read.
    *
-   * @throws DataFormatException if this mapping does not fit it, or would open a column
+   * @throws DataFormatException if this mapping does not fit it, or would expose a column that runs
+   *     must not read
    */
   public void applyTo(Table table) {
     List<Column> renamed = rename(table);

@@ -22,13 +22,16 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Samples that belong together because a column gives them the same name. */
+/**
+ * Groups samples by an identifier column, such as a patient id. "Name" here means such an
+ * identifier.
+ */
 public final class NamedPeople extends SampleGroups {
 
-  /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
+  /** Windows of a time series resemble their neighbours, so they are split in this many blocks. */
   private static final int BLOCKS = 50;
 
-  /** Correlation of a column with itself, one row later, from which it changes slowly. */
+  /** The lag-1 autocorrelation above which a column counts as changing slowly. */
   private static final double SLOW = 0.8;
 
   private static final Pattern IN_PATH =
@@ -38,7 +41,7 @@ public final class NamedPeople extends SampleGroups {
   private final Optional<Table> table;
   private final int[] rows;
 
-  /** Columns that name people or things, best first. */
+  /** Columns that identify people or things, likeliest first. */
   private final List<Column> names;
 
   private final Optional<Column> person;
@@ -47,24 +50,24 @@ public final class NamedPeople extends SampleGroups {
   private final List<Column> lateNames = new ArrayList<>();
 
   /**
-   * The rows of each value, in identifiers that were unique when the owner agreed. A value that
-   * repeats now names a person.
+   * Row counts by value, for identifier columns that were unique when the owner consented. Rows
+   * that now share a value count as one person.
    */
   private final Map<Column, Map<String, Integer>> laterRepeats = new LinkedHashMap<>();
 
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Subjects(long[] hashes, BitSet named) {}
 
-  /** Null until somebody asks. */
+  /** Computed lazily. */
   private volatile Subjects subjects;
 
-  /** Whether names keep most samples together. Known once there are groups. */
+  /** Whether identifiers group most samples. It is set when the groups are computed. */
   private boolean areMostlyNamed;
 
   /**
    * @param rows the last row of each sample in its table
    * @param content a hash of each sample's values
-   * @param names best first
+   * @param names the identifier columns, likeliest first
    */
   public NamedPeople(
       int[] rows, IntToLongFunction content, Optional<Table> table, List<Column> names) {
@@ -100,8 +103,8 @@ public final class NamedPeople extends SampleGroups {
   }
 
   /**
-   * Whether a column had too few values at consent to show that it names people. Its title decides,
-   * so that no row changes how others are grouped.
+   * Whether a column had too few values at consent to show that it identifies people. Its title
+   * decides, so that no row changes how others are grouped.
    */
   static boolean isLateIdentifier(Column column, TableOptions options) {
     String title = column.title();
@@ -119,24 +122,24 @@ public final class NamedPeople extends SampleGroups {
                 && column.declared().filter(ColumnSchema::isComplete).isEmpty()));
   }
 
-  /** For images whose paths may name people. */
+  /** Groups images by identifiers in their paths, such as {@code patient7/1.png}. */
   public static SampleGroups ofImages(
       List<Images.Sample> samples, int[] rows, IntToLongFunction content) {
-    // A class that is a person must not stay together.
+    // If the classes are people, grouping by person would put whole classes on one side of a split.
     boolean arePeople = inPaths(samples.stream().map(Images.Sample::className)).missing() == 0;
     Column names = inPaths(samples.stream().map(sample -> sample.file().name()));
     return new NamedPeople(rows, content, Optional.empty(), arePeople ? List.of() : List.of(names));
   }
 
-  /** The best of some columns with names, if any names people. */
+  /** Picks the identifier column that most likely identifies people, if any does. */
   static Optional<Column> among(List<Column> names) {
-    // The only person with an email address must not make all others nameless.
+    // Sparse columns come last, because they would leave most rows without an identifier.
     Comparator<Column> sparseLast =
         Comparator.comparing(
             column ->
                 column.role() != ColumnRole.TOGETHER
                     && column.missing() > MIN_GROUPS * column.different());
-    // Nor must five school subjects take the place of many students.
+    // A column "subject" with five school subjects must not win over one with many students.
     boolean areMany =
         names.stream()
             .anyMatch(
@@ -151,7 +154,7 @@ public final class NamedPeople extends SampleGroups {
         .findFirst();
   }
 
-  /** A column with the names in paths such as {@code patient7/1.png}, one for each row. */
+  /** A column with the identifiers in paths such as {@code patient7/1.png}, one for each row. */
   public static Column inPaths(Stream<String> paths) {
     Column column = new Column("person in the file's path", true);
     column.setRole(ColumnRole.THINGS);
@@ -162,8 +165,9 @@ public final class NamedPeople extends SampleGroups {
   }
 
   /**
-   * Three patients are three people, but three sites are not. Copies often get new ids. The largest
-   * group does not count, or one person with many rows would turn all rows into people.
+   * Whether an identifier column groups rows by person. Without a telling title, it needs many
+   * small groups and a repeated value. The largest group's size is ignored, so that one person with
+   * many rows cannot change the answer.
    */
   private static boolean namesPeople(Column column) {
     if (column.role() != ColumnRole.THINGS) {
@@ -194,7 +198,9 @@ public final class NamedPeople extends SampleGroups {
     return table.isPresent() && table.get().options().people().isPresent();
   }
 
-  /** Two threads may both compute them, with the same result. */
+  /**
+   * Hashes each sample's person, lazily. A race is harmless, as both threads get the same result.
+   */
   private Subjects subjects() {
     if (subjects == null) {
       long[] hashes = new long[rows.length];
@@ -209,7 +215,10 @@ public final class NamedPeople extends SampleGroups {
     return subjects;
   }
 
-  /** Capital letters and zeros in front make no other person. A missing value names nobody. */
+  /**
+   * Hashes a sample's identifier, ignoring case and leading zeros. If it is missing, hashes the
+   * sample's content.
+   */
   private long name(Column column, int sample) {
     String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
     int start = 0;
@@ -291,7 +300,7 @@ public final class NamedPeople extends SampleGroups {
     notes.addIf(
         areNamed && table.isPresent(),
         "To group the samples by another column, add 'together: COLUMN' to data.yaml.");
-    // Names that change in every other window do not keep the neighbours together.
+    // If the group changes with most windows, similar neighbours would still be split apart.
     long changes = IntStream.range(1, rows.length).filter(i -> groups[i] != groups[i - 1]).count();
     if (2 * changes > rows.length && table.isPresent() && table.get().options().window() > 1) {
       join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));
@@ -336,7 +345,9 @@ public final class NamedPeople extends SampleGroups {
     return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
   }
 
-  /** Von Neumann's ratio of successive differences to the variance. */
+  /**
+   * Tests for autocorrelation, by von Neumann's ratio of successive differences to the variance.
+   */
   private static boolean changesSlowly(double[] numbers) {
     double steps =
         IntStream.range(1, numbers.length)

@@ -21,11 +21,14 @@ import java.util.stream.Stream;
 /** Finds the files that an owner has meant as {@value TableOptions#FILE}, whatever their name. */
 public final class OptionFiles {
 
-  /** Editors on Windows add an ending that their users do not see. */
+  /** Variants of the YAML extension, including the hidden {@code .txt} that Windows editors add. */
   private static final Pattern ENDING =
       Pattern.compile("(?i)[._,-](ya?ml|yam|ymal|yalm)(\\.txt|\\.ya?ml)?\\s*$");
 
-  /** A table may have such a name, too, so only a key that protects people marks it as options. */
+  /**
+   * Names such as {@code data.json}. They could be tables, so they count as misnamed options only
+   * if they contain {@code ignore} or {@code together}.
+   */
   private static final Pattern OTHER_FORMAT =
       Pattern.compile("(?i)data(\\.(txt|json|toml|ini|conf|cfg))?");
 
@@ -85,7 +88,7 @@ public final class OptionFiles {
             Objects.requireNonNullElse(directory.toAbsolutePath().toFile().list(), new String[0]));
     Path right = directory.resolve(TableOptions.FILE);
     boolean hasRight = Files.exists(right);
-    // Some file systems find Data.yaml under the right name.
+    // Case-insensitive file systems open Data.yaml as data.yaml.
     boolean ignoresCase = hasRight && !names.contains(TableOptions.FILE);
     return names.stream()
         .filter(name -> ENDING.matcher(name).find() || OTHER_FORMAT.matcher(name).matches())
@@ -97,7 +100,10 @@ public final class OptionFiles {
         .toList();
   }
 
-  /** Received schemas, old copies and the files of other tools may lie beside a table, too. */
+  /**
+   * Whether a file seems to be misnamed options, and not a schema, an old copy or another tool's
+   * file.
+   */
   private static boolean isMeant(Path file, boolean hasRight) {
     if (OTHER_FORMAT.matcher(file.getFileName().toString()).matches()) {
       return file.toFile().length() <= MAX_OTHER_BYTES && PROTECTION.matcher(text(file)).find();
@@ -120,7 +126,7 @@ public final class OptionFiles {
 
   /** The keys at the start of a line. A parser would find none in a malformed file. */
   private static Set<String> keys(Path file) {
-    String ascii = text(file).replace("\0", ""); // as in UTF-16
+    String ascii = text(file).replace("\0", ""); // drops the zero bytes of UTF-16
     return KEY.matcher(ascii).results().map(key -> key.group(1)).collect(Collectors.toSet());
   }
 

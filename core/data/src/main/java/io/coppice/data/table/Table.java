@@ -35,15 +35,15 @@ import java.util.stream.Stream;
 /*
  * A table on its way to a network: Datasets finds the files, TableReader fills a Table, and
  * TableSamples adds the classes. Dataset.preprocess asks for TableInputs, the numbers that a run
- * wants. TableReview suggests what a run should do with each column. ColumnRole tells names from
- * features, and NamedPeople keeps the rows of one name together.
+ * wants. TableReview suggests what a run should do with each column. ColumnRole tells identifiers
+ * from features, and NamedPeople keeps the rows of one person together.
  */
 public final class Table {
 
   /**
-   * A file.
+   * One of the table's files.
    *
-   * @param place start of a message about a row, which its number follows
+   * @param place the prefix of a row's number in messages
    * @param start its first row in the table
    */
   private record Part(Path file, String place, int start) {}
@@ -51,7 +51,7 @@ public final class Table {
   /** If a larger share of a column is outside its schema, the schema is probably wrong. */
   private static final double MANY_OUTSIDE = 0.1;
 
-  /** What checks and runs need for each row, besides its cells. */
+  /** The memory that checks and training need for each row, besides its cells. */
   private static final int BYTES_PER_ROW = 150;
 
   private static final int BYTES_PER_CELL = Float.BYTES + Integer.BYTES;
@@ -65,7 +65,10 @@ public final class Table {
   private final List<Part> parts = new ArrayList<>();
   private final Notes notes = new Notes();
 
-  /** By their title in the file. Also those that are ignored or nameless: they may name people. */
+  /**
+   * All columns by their title in the file, even ignored or untitled ones, which may identify
+   * people.
+   */
   private final Map<String, Column> all = new LinkedHashMap<>();
 
   /** The number of each row in its file. */
@@ -76,7 +79,7 @@ public final class Table {
   /** The columns of the current file, by position. */
   private final List<Column> targets = new ArrayList<>();
 
-  /** Rows of the files that are no rows of this table, by position from 0. */
+  /** The skipped rows of the files, by position from 0. */
   private final BitSet leftOut = new BitSet();
 
   /** The positions of the current file's columns that can mark a row as deleted. */
@@ -85,7 +88,7 @@ public final class Table {
   /** How many rows each such column has marked, by its title. */
   private final Map<String, Integer> deleted = new LinkedHashMap<>();
 
-  /** Rows of the files up to now. */
+  /** The number of rows read so far, including skipped ones. */
   private int position;
 
   /** Each row's image; null for one that was not found. Empty for a table without images. */
@@ -123,27 +126,27 @@ public final class Table {
     return options.ignore().stream().anyMatch(title::equalsIgnoreCase);
   }
 
-  /** What people should know about how the table was read. */
+  /** Notes and warnings for the user about how the table was read. */
   public Notes notes() {
     return notes;
   }
 
-  /** Places of lines that look like the classes of a table on its side. */
+  /** Locations of lines that look like the labels of a transposed table. */
   public List<String> classLines() {
     return classLines;
   }
 
-  /** The {@linkplain #line lines} of new rows with fewer cells than the header. */
+  /** The {@linkplain #line lines} of rows to predict with fewer cells than the header. */
   public Set<String> shortLines() {
     return shortLines;
   }
 
-  /** By the name of the file. Parquet and Avro need none. */
+  /** The detected formats, by file name. Parquet and Avro need none. */
   public Map<String, FileFormat> formats() {
     return formats;
   }
 
-  /** Place and fault of each row that does not fit the agreed format. */
+  /** Location and fault of each row that does not fit the format stored at consent. */
   public List<String> brokenRows() {
     return brokenRows;
   }
@@ -170,7 +173,7 @@ public final class Table {
     return part(row).file();
   }
 
-  /** All columns with a name that the options do not ignore, and that names no images. */
+  /** The titled columns, except ignored ones and those that name image files. */
   public List<Column> columns() {
     return List.copyOf(columns.values());
   }
@@ -226,7 +229,7 @@ public final class Table {
     return IntStream.range(0, rows).toArray();
   }
 
-  /** Rows of the files that are no rows of this table, by position from 0. */
+  /** The skipped rows of the files, by position from 0. */
   BitSet leftOut() {
     return leftOut;
   }
@@ -255,7 +258,9 @@ public final class Table {
     return isReordered;
   }
 
-  /** Ignored columns count, too: people ignore times because they are no features. */
+  /**
+   * Finds the time column. Ignored columns count, because users often exclude times as features.
+   */
   private void findTime() {
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     time =
@@ -294,7 +299,7 @@ public final class Table {
   /**
    * Begins a file.
    *
-   * @param place start of a message about a row, which its number follows
+   * @param place the prefix of a row's number in messages
    * @param header names of all columns, in the order of the cells; empty for those without a name
    * @throws DataFormatException if there are other columns than in the first file
    */
@@ -375,15 +380,15 @@ public final class Table {
     return column;
   }
 
-  /** A column whose words are known, even if it is ignored. */
+  /** Finds a column whose text was kept, even if it is ignored. */
   public Optional<Column> any(String name) {
     return Optional.ofNullable(all.get(name)).filter(c -> c.size() == rows && c.hasWords());
   }
 
   /**
-   * The columns that name people or things, best first. Ignored ones count, too.
+   * The columns that identify people or things, likeliest first. Ignored ones count, too.
    *
-   * @param label keeps nothing together, even if its classes are people
+   * @param label is never returned, even if its classes are people
    */
   public List<Column> names(LabelColumn label) {
     Stream<String> files =
@@ -404,7 +409,8 @@ public final class Table {
   }
 
   /**
-   * The column that names people: the agreed one, or else the best of these {@link #names}.
+   * The column that identifies people: the one stored at consent, or else the best of these {@link
+   * #names}.
    *
    * @throws DataFormatException if the export lacks the agreed one
    */
@@ -437,9 +443,9 @@ public final class Table {
   }
 
   /**
-   * Many different numbers may be pseudonyms that nobody has recognised, each with many rows. That
-   * does no harm if another column surely names people, because then five of them must share a
-   * category.
+   * Whether a column's many distinct numbers could be unrecognised pseudonyms. False if another
+   * column clearly identifies people, because categories of fewer than five people are then
+   * suppressed.
    */
   public boolean mayHavePseudonyms(Column column) {
     return column.hasManyNumbers()
@@ -472,7 +478,7 @@ public final class Table {
     switch (cell) {
       case null -> add(position, "", Float.NaN);
       case Number number -> add(position, Notation.text(number), number.floatValue());
-      // As Pandas writes it, in case that another partner has a text file.
+      // Spelt as in pandas, so that it matches another partner's CSV file.
       case Boolean flag -> add(position, flag ? "True" : "False", flag ? 1 : 0);
       default -> {
         String text = cell.toString().strip();
@@ -484,7 +490,7 @@ public final class Table {
   /**
    * Adds a cell of text.
    *
-   * @param number what the text means; NaN if it is no number
+   * @param number what the text means; NaN if it is not a number
    */
   public void add(int position, String text, float number) {
     Column target = targets.get(position);
@@ -536,7 +542,7 @@ public final class Table {
     leftOut.set(position++);
   }
 
-  /** Takes a column that is no feature out of the table. */
+  /** Removes a column that is not a feature, such as the names of image files. */
   public void remove(Column column) {
     removed.add(column.title());
     columns.remove(column.name());
@@ -640,7 +646,7 @@ public final class Table {
     return samples;
   }
 
-  /** The options above partition folders count for all of them. */
+  /** Refuses an options file inside a partition folder, because only the one above them is read. */
   private void checkNoInnerOptions() {
     for (Part part : parts) {
       Path inner = part.file().resolveSibling(TableOptions.FILE);

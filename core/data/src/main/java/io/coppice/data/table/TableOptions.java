@@ -43,23 +43,23 @@ import org.yaml.snakeyaml.reader.UnicodeReader;
  * @param label name of the column with the classes
  * @param predict "classes" or "number"; empty if the label decides
  * @param ignore columns to leave out
- * @param together a column that names people or things
- * @param identifier a column that names each person in the same way in all exports, so that the
- *     privacy budget can count per person. It also keeps rows together
+ * @param together a column that identifies people or things, whose rows stay together
+ * @param identifier a column that identifies each person in the same way in all exports, so that
+ *     the privacy budget can count per person. It also keeps rows together
  * @param people "none" if the rows describe no people, so that each sample counts for the minimum
- *     sizes of a run without noise
- * @param keep columns that are features, although they look like names, dates or row numbers
+ *     sizes of a run without differential privacy
+ * @param keep columns that are features, although they look like identifiers, dates or row numbers
  * @param window rows of a time series that make one sample; 1 if every row is one
  * @param stride rows from one window to the next
  * @param gaps cells that mean a missing value
- * @param ranges limits that make classes of a label with numbers; in ascending order
+ * @param ranges thresholds that bin a numeric label into classes; in ascending order
  * @param encoding of text files
  * @param separator between cells
  * @param decimal the decimal mark
  * @param header whether the first line names the columns
  * @param mapping from the keys that translate names
  * @param schema what the owner states about single columns
- * @param agreed the guesses of an earlier export; no key of the file
+ * @param agreed what was inferred when the owner consented; not a key of the file
  */
 public record TableOptions(
     Optional<String> label,
@@ -150,7 +150,9 @@ public record TableOptions(
         .except(schema.column(title).map(ColumnSchema::values).orElse(List.of()));
   }
 
-  /** The agreed guesses about a column, unless the owner has changed its options since. */
+  /**
+   * What was inferred about a column at consent, unless the owner has changed its options since.
+   */
   Optional<AgreedSchema.Guess> guess(String title) {
     return agreed
         .map(earlier -> earlier.columns().get(title))
@@ -158,7 +160,8 @@ public record TableOptions(
   }
 
   /**
-   * The options that guesses about a column depend on. Partners store this text, so it must stay.
+   * A fingerprint of the options that affect a column's inference. Partners store it, so its format
+   * must not change.
    */
   String about(String title) {
     return List.of(
@@ -192,7 +195,7 @@ public record TableOptions(
   /**
    * Reads the options in a directory; the defaults if there are none.
    *
-   * @param label a column with the classes that somebody has chosen; it counts more
+   * @param label a label column that overrides the file's
    * @throws DataFormatException if the file is malformed
    */
   public static TableOptions in(Path directory, Optional<String> label) {
@@ -245,8 +248,9 @@ public record TableOptions(
   }
 
   /**
-   * Lists, maps and texts, because YAML would turn the name {@code NO} into false and {@code 010}
-   * into 8. The option's type decides what a text means. Null for a key without a value.
+   * Converts a node to lists, maps and strings only, because YAML would turn the name {@code NO}
+   * into false and {@code 010} into 8. The option's type decides what a text means. Null for a key
+   * without a value.
    */
   private static Object asText(Node node) {
     if (node.getTag().isSecondary()) { // such as !name, which would vanish
@@ -277,7 +281,7 @@ public record TableOptions(
     }
   }
 
-  /** Returns these options for a later export of a table whose owner has agreed. */
+  /** Returns a copy that reads a table by the schema stored when its owner consented. */
   public TableOptions readingBy(Optional<AgreedSchema> earlier) {
     return with(mapping, schema, earlier);
   }
@@ -314,8 +318,8 @@ public record TableOptions(
   }
 
   /**
-   * The options for new rows in a directory. The model chooses the columns, and each row ends a
-   * window.
+   * The options for the rows to predict in a directory. The model chooses the columns, and each row
+   * ends a window.
    *
    * @param trainedOn file or directory whose options say what cells mean, unless the new rows have
    *     their own. Its mapping always counts, and theirs adds to it

@@ -21,8 +21,8 @@ import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
 
 /**
- * Samples of a table before their preparation. A sample is {@code length} rows from its start on,
- * so windows may overlap and take no further memory.
+ * Samples of a table before preprocessing. A sample is {@code length} rows from its start on, so
+ * windows may overlap and take no further memory.
  */
 public abstract class TableSamples implements Samples {
 
@@ -53,7 +53,9 @@ public abstract class TableSamples implements Samples {
     return classes;
   }
 
-  /** A column that divides the data among agents, so it is no feature. */
+  /**
+   * A column by which the data are partitioned among agents, and which is therefore not a feature.
+   */
   public Optional<Column> dividing() {
     return dividing;
   }
@@ -68,7 +70,7 @@ public abstract class TableSamples implements Samples {
     return length;
   }
 
-  /** The rows behind data that no run has prepared yet; empty for images and arrays. */
+  /** The rows behind data that are not yet preprocessed; empty for images and arrays. */
   public static Optional<TableSamples> of(Dataset data) {
     return data.samples() instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
   }
@@ -83,7 +85,8 @@ public abstract class TableSamples implements Samples {
         windows
             .with(windows.classes, windows.dividing, windows.table.allRows(), 1)
             .labelled(Optional.of(data.target().isPresent()));
-    // A whole table also keeps the rows outside all windows, so that no row decides about another.
+    // A whole table also keeps the rows outside all windows, so that whether a row is counted does
+    // not depend on other rows.
     return data.size() == windows.starts.length
         ? rows
         : rows.subset(windows.rows(data.positions()));
@@ -101,7 +104,7 @@ public abstract class TableSamples implements Samples {
   /**
    * Returns these rows with the classes in another column.
    *
-   * @param areNumbers whether a run predicts a number; empty if the values decide
+   * @param areNumbers whether a run is a regression; empty if the values decide
    */
   Dataset labelled(LabelColumn column, Optional<Boolean> areNumbers) {
     return with(column, dividing, starts, length).labelled(areNumbers);
@@ -114,7 +117,7 @@ public abstract class TableSamples implements Samples {
     int[] rows = IntStream.of(starts).map(start -> start + length - 1).toArray();
     Labels labels = classes.labels(table, rows, areNumbers);
     Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
-    // No mapping may turn a person into a new one.
+    // Hash the unmapped cells, so that editing the mapping does not make a person look new.
     List<Column> values = values();
     List<String> titles = values.stream().map(Column::title).toList();
     SampleGroups people =
@@ -127,10 +130,10 @@ public abstract class TableSamples implements Samples {
   }
 
   /**
-   * The label column of a private run. It also checks the run's features.
+   * The label column of a run with secure aggregation. It also checks the run's features.
    *
    * @param rows one of each person
-   * @throws DataFormatException if the run reads a column that names people, or one twice, or
+   * @throws DataFormatException if the run reads a column that identifies people, or one twice, or
    *     leaves the label to a guess
    */
   public Column privateLabel(DataSpec spec, int[] rows) {
@@ -155,7 +158,8 @@ public abstract class TableSamples implements Samples {
                 + " [%2$s]' to %s.",
             table.file(), column.name(), TableOptions.FILE);
       }
-      if (!seen.add(column)) { // two readings could differ in a single row
+      // Two encodings of one column could differ in a single row, and so expose it.
+      if (!seen.add(column)) {
         throw new DataFormatException(
             "The run reads %s twice; a private run may read it once.", column.name());
       }
@@ -184,7 +188,10 @@ public abstract class TableSamples implements Samples {
     return starts[sample] + length - 1;
   }
 
-  /** A sum, so that the order of the columns does not matter. */
+  /**
+   * Hashes a sample's cells. It sums their hashes, so that the order of the columns does not
+   * matter.
+   */
   private long content(int sample, List<Column> columns, List<String> names) {
     long hash = 0;
     for (int c = 0; c < columns.size(); c++) {
@@ -296,7 +303,7 @@ public abstract class TableSamples implements Samples {
         gaps.contain(label.hasWords() ? label.text(lastRow(i)) : "", label.number(lastRow(i)));
   }
 
-  /** A row for each of the {@link Dataset#sources} of a view. */
+  /** One row for each person in the data, as {@link Dataset#sources} counts them. */
   public int[] firstRows(Dataset data) {
     long[] sources = data.sources();
     return IntStream.range(0, sources.length)
@@ -310,7 +317,9 @@ public abstract class TableSamples implements Samples {
     return classes.column().map(Column::name);
   }
 
-  /** Whether a column that is of no use here may have values elsewhere, and names nobody. */
+  /**
+   * Whether a column that is useless here could be a feature at other sites. Identifiers cannot.
+   */
   public boolean mayHelpElsewhere(String column) {
     return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.isLikelyName(column);
   }
@@ -320,7 +329,7 @@ public abstract class TableSamples implements Samples {
     return table.options().label().isEmpty();
   }
 
-  /** A competition's test data lack the column with the classes, which tells the column. */
+  /** Labels the training data by the one column that the test data lack, as in competitions. */
   public static Dataset withLabelMissingIn(Dataset test, Dataset train) {
     return of(train)
         .flatMap(

@@ -18,8 +18,8 @@ import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 
 /**
- * The keys {@code schema}, {@code origin} and {@code interval} of {@value TableOptions#FILE}.
- * Nothing that they state is guessed.
+ * The declared schema of a table, which overrides type inference: the keys {@code schema}, {@code
+ * origin} and {@code interval} of {@value TableOptions#FILE}.
  *
  * @param columns by their title in the file, in the order of a model's inputs
  * @param isFromRows whether ranges and categories were taken from real rows
@@ -38,8 +38,8 @@ public record TableSchema(
   }
 
   /**
-   * Takes its keys out of a YAML document. As in a {@link Mapping}, they may repeat, and values
-   * stay text.
+   * Parses and removes the schema's keys from a YAML document. As in a {@link Mapping}, they may
+   * repeat, and values stay text.
    */
   static TableSchema takeFrom(MappingNode document, Path file) {
     Map<String, ColumnSchema> columns = new LinkedHashMap<>();
@@ -64,7 +64,7 @@ public record TableSchema(
     return new TableSchema(columns, isFromRows, interval);
   }
 
-  /** Parses the value of an entry, and adds its place to a mistake. */
+  /** Parses the value of an entry, and adds file and line to any error. */
   private static <T> T read(Path file, NodeTuple entry, Function<Node, T> parser) {
     try {
       return parser.apply(entry.getValueNode());

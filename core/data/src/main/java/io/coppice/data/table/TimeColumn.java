@@ -23,12 +23,14 @@ import java.util.stream.Stream;
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing) {
 
-  /** A column with fewer times, such as the day of an export, orders nothing. */
+  /** A column with fewer distinct times, such as the day of an export, cannot order the rows. */
   private static final int MIN_TIMES = 3;
 
   private static final double NEARLY_ALL = 0.9;
 
-  /** Prefers dates to counters, and then the column whose order is most like that of the rows. */
+  /**
+   * Picks the time column. It prefers dates to counters, and then the most nearly sorted column.
+   */
   static Optional<TimeColumn> among(List<Column> columns, Notes notes) {
     List<TimeColumn> found = new ArrayList<>();
     for (Column column : Stream.concat(columns.stream(), DateParts.joined(columns)).toList()) {
@@ -100,7 +102,7 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
     return new TimeColumn(column, times, isAbsolute, missing);
   }
 
-  /** Date and time of day may have a column each. */
+  /** Adds the time of day to these dates, if another column holds it. */
   private TimeColumn withClockAmong(List<TimeColumn> others) {
     for (TimeColumn clock : others) {
       if (!clock.isAbsolute && !clock.column.isNumber() && hasOnlyDays()) {

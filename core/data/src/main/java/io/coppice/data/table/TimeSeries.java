@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  */
 final class TimeSeries {
 
-  /** A log may repeat this share of its times by accident. */
+  /** This share of duplicate timestamps is tolerated within one series. */
   private static final double FEW_REPEATS = 0.1;
 
   private final Table table;
@@ -75,7 +75,9 @@ final class TimeSeries {
     return parts.stream().filter(rows -> rows.size() < window).count();
   }
 
-  /** If not, they are events, not series. */
+  /**
+   * Whether at least half of the groups fill a window. Otherwise they are events, not time series.
+   */
   private boolean areLong(List<List<Integer>> parts) {
     return 2 * tooShort(parts) <= parts.size();
   }
@@ -85,7 +87,10 @@ final class TimeSeries {
         > FEW_REPEATS * parts.stream().mapToInt(List::size).sum();
   }
 
-  /** Words that tell rows of the same moment apart name machines, whatever their title is. */
+  /**
+   * If many rows share a timestamp, splits the series by a column that separates them. That column
+   * must identify machines, whatever its title.
+   */
   private void separateSimultaneous(TimeColumn time, List<Column> names, LabelColumn label) {
     // Counts series, so that one person with many rows does not change the windows of others.
     if (2 * series.stream().filter(rows -> repeatTimes(time, List.of(rows))).count()
@@ -130,7 +135,10 @@ final class TimeSeries {
         time.column().name());
   }
 
-  /** Sorting would mix recordings that have the same times, so these become several series. */
+  /**
+   * Sorts a series by time. If the clock restarts, it splits the series instead, because sorting
+   * would interleave separate recordings.
+   */
   private List<List<Integer>> ordered(List<Integer> found, TimeColumn time) {
     List<Integer> rows =
         2 * (rising(found, time).size() - 1) >= found.size() ? found.reversed() : found;

@@ -27,29 +27,38 @@ import java.util.function.IntPredicate;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 
-/** Finds target leakage: columns whose values, or whose gaps, alone nearly determine the label. */
+/**
+ * Finds target leakage: columns whose values, or whose missingness, alone nearly determine the
+ * label.
+ */
 /*
- * The samples are put into cells by one column, and each is predicted from the others in its cell.
- * So a column of unique values predicts nothing. Classes are scored by Cohen's kappa, which a rare
- * class cannot inflate, and numbers by the R² of their ranks, which outliers cannot.
+ * Samples are binned into cells by one column, and each label is predicted from the others in its
+ * cell (leave-one-out). So a column of unique values predicts nothing. Classes are scored by
+ * Cohen's kappa, and regression targets by the R² of their ranks, so that neither class imbalance
+ * nor outliers inflate the score.
  */
 public final class LabelLeaks {
 
   private static final int FEW_VALUES = 20;
 
-  /** Honest measurements come close: a petal's width names 19 of 20 irises. */
+  /**
+   * The score from which a column with many values leaks. It is high, because legitimate features
+   * come close: petal width classifies 19 of 20 irises.
+   */
   private static final double STRICT = 0.95;
 
-  /** Flags, codes and gaps rarely do. */
+  /**
+   * The same threshold for missingness and for columns with few values, which rarely score so high.
+   */
   private static final double LOOSE = 0.85;
 
-  /** Chance may cause a warning about one table in so many. */
+  /** About one table in this many may get a false warning by chance. */
   private static final int CHANCE = 1000;
 
   /** Larger tables are sampled. */
   private static final int MAX_CELLS = 1_000_000;
 
-  /** Characters. The advice names all columns anyway. */
+  /** The most characters for the list of columns. The advice after it names them all. */
   private static final int WIDTH = 100;
 
   private final Dataset data;
@@ -57,13 +66,13 @@ public final class LabelLeaks {
   private final boolean isNumber;
   private final int[] samples;
 
-  /** By sample. Computed once, because a nameless person is a hash of the whole row. */
+  /** Each sample's person. It is cached, because without an identifier it hashes the whole row. */
   private final long[] persons;
 
   /** For each sample, its class or the rank of its number. */
   private final double[] labels;
 
-  /** The log-likelihood ratio that chance hardly reaches in any column. */
+  /** The log-likelihood ratio that counts as significant, corrected for the number of columns. */
   private final double enough;
 
   private LabelLeaks(Dataset data, TableSamples rows, int columns) {
@@ -105,7 +114,7 @@ public final class LabelLeaks {
       table
           .flatMap(rows -> rows.table().find(name))
           .filter(column -> column.role() == ColumnRole.VALUES)
-          .filter(column -> column != clock) // always known in time
+          .filter(column -> column != clock) // the time is known at prediction
           .ifPresent(column -> check.leak(column).ifPresent(how -> found.put(name, how)));
     }
     List<String> titles =
@@ -170,7 +179,10 @@ public final class LabelLeaks {
     return rows.lastRow(data.position(sample));
   }
 
-  /** Whether one side has most samples of one class and hardly any others, or the top numbers. */
+  /**
+   * Whether being in {@code side} nearly determines the label: it has most samples of one class and
+   * hardly any others, or predicts the regression target's rank.
+   */
   private boolean givesAway(int[] side, int[] rest) {
     if (side.length == 0 || rest.length == 0 || isNumber) {
       return side.length > 0 && rest.length > 0 && predicts(List.of(side, rest), LOOSE).isPresent();
@@ -249,7 +261,9 @@ public final class LabelLeaks {
         : Optional.empty();
   }
 
-  /** Few cells cannot explain all of the ranks, so the score is a share of what they could. */
+  /**
+   * Tests for a leak in regression. R² is compared with the most that so few cells could explain.
+   */
   private Optional<String> explains(List<int[]> cells, int[] all, double least) {
     double mean = sum(all) / all.length;
     double total = 0;

@@ -36,7 +36,7 @@ public final class MappingAdvice {
   /** More unknown categories suggest a different column, not different spellings. */
   private static final int MAX_WORDS = 20;
 
-  /** Two classes are told apart by their frequency if one is this much more frequent. */
+  /** Two classes are matched to a run's by frequency only if one is this many times as frequent. */
   private static final double CLEARLY_MORE = 1.5;
 
   private MappingAdvice() {}
@@ -115,7 +115,7 @@ public final class MappingAdvice {
     }
   }
 
-  /** What each word of the file has become. */
+  /** Maps each value in the file to its value after the owner's mapping. */
   private static Map<String, String> translation(Column column) {
     Map<String, String> words = new TreeMap<>(Labels.BY_NUMBER_OR_NAME);
     IntStream.range(0, column.hasWords() && column.original().hasWords() ? column.size() : 0)
@@ -156,7 +156,10 @@ public final class MappingAdvice {
     return braced(own.stream().map(w -> Map.entry(w, pairs.getOrDefault(w, placeholder))).toList());
   }
 
-  /** A sentence to append for the words that a category of a run lacks; it may be empty. */
+  /**
+   * Advice on mapping the categories that a run does not know, to append to a message; may be
+   * empty.
+   */
   static String forWords(Table table, Column column, List<String> listed) {
     List<String> own = unknown(column, listed);
     return own.isEmpty()
@@ -211,10 +214,10 @@ public final class MappingAdvice {
   }
 
   /**
-   * Warns an owner of its frequent classes that a run does not know. Runs with noise take part in
-   * spite of them.
+   * Warns an owner of its frequent classes that a run does not know. With differential privacy, the
+   * agent joins the run nevertheless.
    *
-   * @param data as they were read
+   * @param data before preprocessing
    */
   public static Optional<String> onUnknownClasses(Dataset data, DataSpec run) {
     return TableSamples.of(data)
@@ -228,9 +231,9 @@ public final class MappingAdvice {
   }
 
   /**
-   * What exchanges two classes of a run in an owner's data, as the end of a sentence.
+   * Advice on how to swap two classes in an owner's data, as the end of a sentence.
    *
-   * @param data as they were read
+   * @param data before preprocessing
    */
   public static String toSwap(Dataset data, DataSpec run, String one, String other) {
     Optional<TableSamples> samples = TableSamples.of(data);

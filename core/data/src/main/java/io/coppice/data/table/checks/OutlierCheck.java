@@ -30,13 +30,16 @@ public final class OutlierCheck {
   /** Fewer values are outliers, not a second unit. */
   private static final int MIN = 5;
 
-  /** Pounds are 2.2 times kilograms. Like the next one, this is the logarithm of a factor. */
+  /** The logarithm of the smallest factor between two units. A kilogram is 2.2 pounds. */
   private static final double JUMP = Math.log(2);
 
-  /** Measurements in one unit rarely leave so wide a range empty. */
+  /** A gap this wide between sorted values, as the logarithm of a factor, suggests two units. */
   private static final double WIDE = Math.log(5);
 
-  /** Two units are this many deviations of the wider side apart. Two populations overlap more. */
+  /**
+   * Values in two units are at least this many standard deviations apart. Two populations overlap
+   * more.
+   */
   private static final double APART = 4;
 
   private static final int MAX_LINES = 2;
@@ -61,14 +64,15 @@ public final class OutlierCheck {
     this.stride = stride;
     this.rows =
         IntStream.range(0, table.rows() / stride)
-            .map(i -> i * stride + Math.floorMod(SplitMix64.seed(i), stride)) // rows may alternate
+            // Jitter, as units may alternate by row.
+            .map(i -> i * stride + Math.floorMod(SplitMix64.seed(i), stride))
             .filter(row -> Math.abs(column.number(row)) > 0)
             .toArray();
     this.logs =
         Arrays.stream(rows).mapToDouble(row -> Math.log(Math.abs(column.number(row)))).toArray();
   }
 
-  /** Adds what it finds to the table's notes. */
+  /** Checks all numeric columns, and adds warnings to the table's notes. */
   public static void note(Table table, LabelColumn label) {
     Optional<Column> classes =
         label.column().filter(column -> column.different() <= RareValueSuppression.MIN_COUNTED);
@@ -117,7 +121,10 @@ public final class OutlierCheck {
     }
   }
 
-  /** Amounts and counts have long tails. The further a tail reaches, the further it may go on. */
+  /**
+   * The range outside which values are outliers. It is wider for long-tailed columns, such as
+   * amounts.
+   */
   private Bounds plausible(Bounds common) {
     Bounds wide = common.widened();
     double size =
@@ -148,7 +155,10 @@ public final class OutlierCheck {
         : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
   }
 
-  /** A change point by least squares. A trend has one, too, but makes no jump there. */
+  /**
+   * Finds a row from which the unit changes, as a least-squares change point. It must be abrupt, to
+   * rule out a trend.
+   */
   private Optional<String> jump() {
     int size = logs.length;
     double mean = mean(0, size);
@@ -180,7 +190,10 @@ public final class OutlierCheck {
         : Optional.empty();
   }
 
-  /** The rows of two laboratories may be mixed. */
+  /**
+   * Finds two units in interleaved rows, as from two laboratories, by a wide gap in the sorted
+   * values.
+   */
   private Optional<String> twoRanges() {
     double[] sorted = Arrays.stream(logs).sorted().toArray();
     for (int at = MIN; at <= sorted.length - MIN; at++) {
@@ -201,7 +214,10 @@ public final class OutlierCheck {
     return Optional.empty();
   }
 
-  /** Not if one side is a code such as 999, or if the sides are just different classes. */
+  /**
+   * Whether two groups of values could differ by their unit. They do not if one is a code such as
+   * 999, or if they belong to different classes.
+   */
   private boolean mayBeUnits(IntPredicate isOdd) {
     int[] odd = IntStream.range(0, rows.length).filter(isOdd).map(i -> rows[i]).toArray();
     int[] usual =

@@ -59,7 +59,7 @@ public final class SamplingRate {
     return Arrays.stream(intervals).filter(interval -> differs(interval, expected)).toArray();
   }
 
-  /** In ascending order. */
+  /** The sampling interval of each window that has one, in ascending order. */
   private static double[] intervals(TableSamples samples) {
     return IntStream.range(0, samples.starts().length)
         .mapToDouble(sample -> interval(samples, sample))
@@ -68,7 +68,7 @@ public final class SamplingRate {
         .toArray();
   }
 
-  /** NaN if it is unknown, or if the times are too coarse to tell the rows apart. */
+  /** A window's sampling interval; NaN if it is unknown, or the times are too coarse. */
   private static double interval(TableSamples samples, int sample) {
     if (samples.length() == 1) {
       return Double.NaN;

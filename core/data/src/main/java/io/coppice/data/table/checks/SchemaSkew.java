@@ -28,13 +28,16 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
-/** Compares a partner's table with the columns of a run, to find other units and other words. */
+/**
+ * Compares a partner's table with the columns of a run, to find different units and unknown
+ * categories.
+ */
 public final class SchemaSkew {
 
   /** Another unit, or a misread decimal mark, changes numbers at least by this factor. */
   private static final double OTHER_UNIT = 9;
 
-  /** Partners differ, but their means are rarely this many deviations apart. */
+  /** Partners differ, but their means are rarely this many standard deviations apart. */
   private static final double FAR = 6;
 
   /** If a smaller share of values is not 0, a few rows set the scale, so it varies by chance. */
@@ -44,13 +47,16 @@ public final class SchemaSkew {
   private static final double MANY_UNKNOWN = 0.05;
   private static final double MAX_TAIL_SHARE = 0.2;
 
-  /** Data have left the knots if this share of them is outside by this share of the range. */
+  /**
+   * Values are out of range if this share of them lies outside. Beyond an encoding's outer knots,
+   * they also get this share of the range as a margin.
+   */
   private static final double BEYOND = 0.1;
 
-  /** The medians of pounds and kilograms, or of Fahrenheit and Celsius, differ by more. */
+  /** A ratio of medians above this suggests another unit, such as pounds for kilograms. */
   private static final double OTHER_MEDIAN = 1.5;
 
-  /** With fewer knots, the middle one is no median. */
+  /** With fewer quantile knots, the middle one is a poor estimate of the median. */
   private static final int MIN_KNOTS = 5;
 
   private static final String UNKNOWN = "many-unknown-categories";
@@ -63,10 +69,10 @@ public final class SchemaSkew {
   }
 
   /**
-   * The words of a table that a run does not know, most frequent first. These sentences are for the
-   * owner's screen, not for a log.
+   * Warns about the categories of a table that a run does not know, most frequent first. These
+   * sentences are for the owner's screen, not for a log.
    *
-   * @param data as they were read
+   * @param data before preprocessing
    */
   public static List<Diagnostic> unknownWords(Dataset data, DataSpec run) {
     Notes notes = new Notes();
@@ -122,9 +128,10 @@ public final class SchemaSkew {
   }
 
   /**
-   * Compares a number to predict with its range. Only a schema has that; statistics replace it.
+   * Compares the regression targets with their declared range. Only a schema has that range,
+   * because statistics later replace it.
    *
-   * @param data as they were read
+   * @param data before preprocessing
    */
   public static List<Diagnostic> ofTarget(Dataset data, DataSpec schema) {
     Notes notes = new Notes();
@@ -219,7 +226,7 @@ public final class SchemaSkew {
       compareWithSchema(run, numbers, warnings);
       return;
     }
-    // The run's figures leave out wild values, too.
+    // The run's statistics exclude outliers, too.
     double[] usual =
         numbers.length < RareValueSuppression.MIN_COUNTED
             ? numbers
@@ -243,8 +250,8 @@ public final class SchemaSkew {
   }
 
   /**
-   * One partner with another unit shifts the run's mean, so that all would seem wrong. It shifts
-   * neither the schema's range, nor the median by much.
+   * Compares a column with the schema's range and the run's median. The mean would not do: one
+   * partner with another unit shifts it, so that all partners would seem wrong.
    */
   private static void compareWithSchema(Feature.Number run, double[] numbers, Notes warnings) {
     double low = run.range().getFirst();
@@ -288,7 +295,10 @@ public final class SchemaSkew {
     }
   }
 
-  /** Ramps do not extrapolate, and a series keeps its knots. */
+  /**
+   * Warns about values beyond the outer knots. The encoding clips them, and retraining keeps the
+   * knots.
+   */
   private static void compare(String name, List<Double> knots, double[] numbers, Notes warnings) {
     long beyond = countBeyond(knots, numbers);
     if (beyond > BEYOND * numbers.length) {
@@ -306,7 +316,10 @@ public final class SchemaSkew {
     }
   }
 
-  /** No list of diagnoses has all rare ones, and mapping those to other codes would do harm. */
+  /**
+   * Whether the run lacks only rare values of a long list, such as diagnoses. That needs no
+   * mapping.
+   */
   private static boolean lacksOnlyTail(Feature.Category run, Column column) {
     Predicate<String> isUnknown = run.unknownWords();
     IntSummaryStatistics rows =
@@ -319,7 +332,10 @@ public final class SchemaSkew {
         && rows.getSum() < MAX_TAIL_SHARE * column.size();
   }
 
-  /** Others may read an agent's log, so this shows none of its words. */
+  /**
+   * Warns about many unknown categories. It does not name them, because others may read an agent's
+   * log.
+   */
   private static void compare(Feature.Category run, Column column, Notes warnings) {
     int unknown = column.count(run.unknownWords());
     if (unknown > MANY_UNKNOWN * column.size() && !lacksOnlyTail(run, column)) {

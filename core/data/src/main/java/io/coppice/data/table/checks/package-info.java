@@ -1,5 +1,4 @@
 /**
- * Tells an owner what looks wrong in a table: leaks of the label, outliers, and other units or
- * names.
+ * Tells an owner what looks wrong in a table: target leakage, outliers, and other units or names.
  */
 package io.coppice.data.table.checks;

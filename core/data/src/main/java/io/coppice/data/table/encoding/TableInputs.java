@@ -30,10 +30,11 @@ import java.util.stream.IntStream;
  * Samples of a table as inputs of a network, prepared as the run says.
  *
  * @param columns of this table, in the order of {@code wanted}
- * @param inputs for each category and each row of a window, the input of each word of its column;
- *     null for numbers
+ * @param inputs for each categorical column and each row of a window, the one-hot index of each
+ *     value; null for numbers
  * @param encodings for each column of numbers, its inputs; null for categories
- * @param rounding of cells before they become ramps, by the position of their first input
+ * @param rounding of cells before their piecewise-linear encoding, by the position of their first
+ *     input
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TableInputs(
@@ -127,8 +128,8 @@ public record TableInputs(
   }
 
   /**
-   * For ramps it rounds the cells, so no knot can split a group of five. Rounding each ramp would
-   * not do: two neighbouring ones could differ in one person.
+   * Rounds numbers to values that at least five people share. It does so before a piecewise-linear
+   * encoding, because two neighbouring inputs could otherwise differ in only one person.
    */
   private Samples rounded(List<List<int[]>> words, int[] samples, long[] persons) {
     Map<Integer, Microaggregation> levels = new HashMap<>();
@@ -154,8 +155,9 @@ public record TableInputs(
   }
 
   /**
-   * A rare code such as 999 must not be rounded to a real value. Near the values that five people
-   * reach, a gap counts only after rounding, or it could pick single people.
+   * The rounding of one column. Far-off missing-value codes such as 999 are decoded first, so that
+   * they do not become real values. Other codes apply after rounding, so that a malicious run
+   * cannot use them to single out a person.
    */
   private static DoubleUnaryOperator rounding(
       Feature.Number number, float[] cells, long[] persons) {
@@ -167,7 +169,9 @@ public record TableInputs(
             floats(cells.length, i -> decoded.applyAsDouble(cells[i])), persons));
   }
 
-  /** After sorting, a position would not tell which rows a prediction is for. */
+  /**
+   * Names a sample by file and line if the rows were sorted, because its position would mislead.
+   */
   @Override
   public String name(int sample) {
     return table.isReordered() ? table.line(starts[sample] + length - 1) : String.valueOf(sample);
@@ -183,7 +187,10 @@ public record TableInputs(
             .get(channel);
   }
 
-  /** Only of rounded cells: a refusal is public, and must not show an exact value. */
+  /**
+   * Uses only rounded cells, because a median can cause a public refusal, which must not reveal an
+   * exact value.
+   */
   @Override
   public Map<Integer, Double> mediansBehindRamps(int[] samples) {
     Map<Integer, Double> medians = new HashMap<>();
@@ -223,8 +230,8 @@ public record TableInputs(
   }
 
   /**
-   * Whether cells must be rounded, because knots or gaps could pick single people by their exact
-   * values.
+   * Whether cells must be rounded, because knots or missing-value codes could single out people by
+   * their exact values.
    */
   private static boolean roundsCells(Feature.Number number) {
     return number.ramps().isPresent() || !number.gaps().isEmpty();
@@ -240,8 +247,9 @@ public record TableInputs(
   }
 
   /**
-   * The input that replaces each input. Rare ones become "other". If that is still rare, it joins
-   * the most frequent one. Zeros would not do: the bias minus all words would show these people.
+   * Maps the one-hot indices of rare categories to "other", or to the most frequent one if "other"
+   * is rare, too. All zeros would not hide them: the bias gradient minus those of all categories
+   * would isolate these people.
    */
   private static int[] moves(int[] found, long[] persons, int inputs) {
     int other = inputs - 1;
@@ -281,7 +289,7 @@ public record TableInputs(
         if (encoding != null) {
           DoubleUnaryOperator round =
               rounding.getOrDefault(to - offset + i, DoubleUnaryOperator.identity());
-          // Rounded first, so that the run's gaps cannot split a group of five.
+          // Round first, so that the run's missing-value codes cannot single out a person.
           float cell =
               ((Feature.Number) wanted.get(f))
                   .value((float) round.applyAsDouble(column.number(starts[sample] + i)));

@@ -18,10 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/**
- * Rows that a model is asked about: what identifies them, and how they differ from its training
- * data.
- */
+/** A table's rows to predict: what identifies them, and how they differ from its training data. */
 public final class NewRows {
 
   private final TableSamples samples;
@@ -44,7 +41,7 @@ public final class NewRows {
         categories.add(read.get(feature));
       }
     }
-    // A category may tell the machine that a window is from.
+    // For windows, also copy categorical features, which may identify the machine.
     others =
         samples.table().allColumns().stream()
             .filter(
@@ -56,8 +53,8 @@ public final class NewRows {
   }
 
   /**
-   * The columns that the model does not read. A few rows cannot show which of them is the
-   * identifier.
+   * The columns to copy beside the predictions. They include all that the model does not read,
+   * because a few rows cannot show which one is the identifier.
    */
   public List<String> titles() {
     return others.stream().filter(Column::hasWords).map(Column::name).toList();
@@ -113,7 +110,10 @@ public final class NewRows {
     return found;
   }
 
-  /** Sentences on columns whose mean has drifted, and on those that cannot be copied. */
+  /**
+   * Sentences on columns whose mean has drifted, and on those that cannot be copied beside the
+   * predictions.
+   */
   public List<Diagnostic> notes() {
     Notes notes = new Notes();
     Drift drift = new Drift(model, samples.length());

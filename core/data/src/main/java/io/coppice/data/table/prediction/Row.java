@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One record that a model is asked about, from {@link RowReader}.
+ * One record to predict, from {@link RowReader}.
  *
  * @param cells by the model's name of their column
  * @param others the fields that the model does not read, as they came
@@ -23,7 +23,7 @@ public record Row(
 
   /**
    * @param text empty for a missing value
-   * @param number NaN if the text is none
+   * @param number NaN if the text is not a number
    */
   record Cell(String text, float number) {
     static final Cell MISSING = new Cell("", Float.NaN);

@@ -22,7 +22,7 @@ import java.util.Set;
  */
 public final class RowEncoder {
 
-  /** Standard deviations between the training mean and a value that is far from it. */
+  /** A value is an outlier beyond this many standard deviations from the training mean. */
   private static final double FAR = 6;
 
   private final DataSpec model;
@@ -116,7 +116,10 @@ public final class RowEncoder {
     };
   }
 
-  /** Knots show how far a long tail reaches. */
+  /**
+   * Whether a value is an outlier. One within the encoding's knots is not, which allows for long
+   * tails.
+   */
   static boolean isFar(Feature.Number trained, double value) {
     return (trained.isScaled() || trained.ramps().isPresent())
         && Math.abs(value - trained.mean()) > FAR * trained.deviation()

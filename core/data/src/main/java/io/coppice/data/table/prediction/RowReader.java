@@ -79,7 +79,7 @@ public final class RowReader {
     return options;
   }
 
-  /** Tells that the records are lines of text with this separator. */
+  /** Sets the CSV separator. Unless it is a comma, the decimal mark must be given or detected. */
   void separatedBy(char separator) {
     notation = options.notation().or(() -> separator == ',' ? notation : Optional.empty());
   }
@@ -162,7 +162,7 @@ public final class RowReader {
     return new Cell(text, Float.isInfinite(number) ? Float.NaN : number);
   }
 
-  /** The first number with only one reading decides the decimal mark. */
+  /** Parses a number. The first unambiguous one decides the decimal mark for the stream. */
   private float number(Feature column, String text, Row row) {
     if (notation.isPresent() || column instanceof Feature.Category) {
       return notation.orElse(Notation.POINT).number(text);

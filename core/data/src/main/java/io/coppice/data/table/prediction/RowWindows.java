@@ -23,7 +23,7 @@ import java.util.stream.Stream;
  */
 public final class RowWindows {
 
-  /** Beyond this, the series that has been silent longest starts again. */
+  /** Beyond this many time series, the least recently used one is forgotten. */
   private static final int MAX_SERIES = 10_000;
 
   private record Entry(Row row, long position, double time) {}
@@ -87,7 +87,7 @@ public final class RowWindows {
     return rows.stream().map(Entry::row).toList();
   }
 
-  /** The fields of a record that tell its series; none if its key does. */
+  /** The fields of a record that identify its series; none if its key does. */
   public List<String> namesIn(Map<String, ?> fields, Optional<String> key) {
     if (length > 1 && !fields.keySet().equals(titles)) {
       titles = Set.copyOf(fields.keySet());
@@ -102,7 +102,8 @@ public final class RowWindows {
   }
 
   /**
-   * As in a file: a patient's series continues with another doctor, and a reading names nothing.
+   * Narrows down the fields that identify a series. It prefers a person, such as the patient over
+   * the doctor, and avoids numeric features.
    */
   private List<String> likeliest(List<String> found, Map<String, ?> fields) {
     Predicate<String> isName =

@@ -37,7 +37,10 @@ public final class TextRecords {
   /** Bytes of a schema registry's header: a zero, and the schema's id. */
   public static final int HEADER = 1 + Integer.BYTES;
 
-  /** A nested field repeats the names around it, so a small record could fill the memory. */
+  /**
+   * Limits the total length of flattened field names. Each repeats its parents' names, so a small
+   * record could fill the memory.
+   */
   private static final int MAX_TITLE_CHARS = 4_000_000;
 
   private final RowReader reader;

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Reads a later export by the format of the first one, without guessing again. */
+/** Parses a later export of a table with the format that was detected when its owner consented. */
 record AgreedLayout(FileFormat format) {
 
   /** The records of a text file. */

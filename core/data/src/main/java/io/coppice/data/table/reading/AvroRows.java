@@ -36,7 +36,7 @@ import org.apache.avro.generic.GenericRecord;
 /** Avro records as rows of a table. */
 public final class AvroRows {
 
-  /** Knows the logical types. */
+  /** Converts Avro's logical types, such as decimals and dates. */
   private static final GenericData TYPES = new GenericData();
 
   static {
@@ -94,7 +94,7 @@ public final class AvroRows {
           throw new DataFormatException("%s is not a table: it must hold Avro records.", file);
         }
       }
-      if (records.previousSync() < Files.size(file)) { // the library just stops there
+      if (records.previousSync() < Files.size(file)) { // Avro ignores a truncated block
         throw new EOFException();
       }
     } catch (EOFException | FileNotFoundException e) {
@@ -120,7 +120,8 @@ public final class AvroRows {
   }
 
   /**
-   * @param missing the missing records around this value, which end a recursive schema
+   * @param missing the schemas of the enclosing null records, so that a recursive schema does not
+   *     expand forever
    */
   private static void add(
       Map<String, Object> cells, String name, Schema type, Object value, List<Schema> missing) {
@@ -156,7 +157,7 @@ public final class AvroRows {
     return union.getTypes().get(TYPES.resolveUnion(union, value));
   }
 
-  /** A deserializer may have converted the value already. */
+  /** Converts a value to its logical type, unless a deserializer has done so already. */
   private static Object converted(Schema type, Object value) {
     if (value instanceof Number number && type.getProp("connect.name") instanceof String name) {
       Optional<String> time = ConnectEnvelope.time(name, number.longValue());

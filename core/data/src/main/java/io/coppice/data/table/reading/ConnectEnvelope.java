@@ -12,7 +12,9 @@ import java.time.temporal.ChronoUnit;
 import java.util.Base64;
 import java.util.Optional;
 
-/** Kafka Connect wraps each JSON record in {@code {"schema": ..., "payload": ...}} by default. */
+/**
+ * Unwraps the {@code {"schema": ..., "payload": ...}} that Kafka Connect puts around JSON records.
+ */
 public final class ConnectEnvelope {
 
   /** Debezium's type for a decimal column without a fixed scale. */
@@ -52,7 +54,7 @@ public final class ConnectEnvelope {
         new BigDecimal(new BigInteger(Base64.getDecoder().decode(base64.asText())), scale.asInt()));
   }
 
-  /** A number in ISO 8601, if Connect's name of its type says that it is a date or a time. */
+  /** Formats a number in ISO 8601, if its Kafka Connect type is a date or a timestamp. */
   static Optional<String> time(String type, long number) {
     return Optional.ofNullable(
             switch (type) {

@@ -32,7 +32,7 @@ final class CsvRecords {
     wellFormed = Pattern.compile(cell + "(?:" + mark + cell + ")*+");
   }
 
-  /** Takes time in proportion to the text. Empty lines are left out. */
+  /** Joins lines into records in linear time, and skips empty lines. */
   static Stream<Text> of(Stream<String> lines, char separator) {
     return lines
         .gather(

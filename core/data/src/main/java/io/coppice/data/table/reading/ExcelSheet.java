@@ -129,7 +129,7 @@ record ExcelSheet(Path file, String name) implements Lines {
     };
   }
 
-  /** Excel's numbers are doubles. A file may claim others, such as one with a billion zeros. */
+  /** Formats a number as a double, because a crafted exponent could expand to a billion digits. */
   private static String plain(BigDecimal number) {
     double value = number.doubleValue();
     return Double.isInfinite(value) ? String.valueOf(value) : Notation.plain(value);

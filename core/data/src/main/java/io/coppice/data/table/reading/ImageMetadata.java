@@ -23,7 +23,7 @@ public final class ImageMetadata {
   private final Table table;
   private final Column paths;
 
-  /** By the name of an image's sample. */
+  /** The table's row for each image, by the image's name. */
   private final Map<String, Integer> rows = new HashMap<>();
 
   private ImageMetadata(

@@ -129,7 +129,10 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
         .onClose(() -> Lines.close(values));
   }
 
-  /** Some files with such a name spread each object over several lines. */
+  /**
+   * Whether a file really is JSON Lines. Some {@code .jsonl} files spread each object over several
+   * lines.
+   */
   private static boolean hasLines(Path file) throws IOException {
     try (LineNumberReader text = text(file)) {
       return file.toString().matches("(?i).*\\.(jsonl|ndjson)(\\.gz)?")
@@ -171,7 +174,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
             });
   }
 
-  /** The keys come first. Lines are numbered by object. */
+  /** Yields the keys as a header line, and then one line for each object. */
   @Override
   public Stream<Line> read() throws IOException {
     int[] number = {0};

@@ -20,8 +20,8 @@ public interface Lines {
   record Line(long number, List<String> cells) {
 
     /**
-     * A cell in one line, without blanks around it; empty if the line is shorter. With its own line
-     * breaks, it could look like a message of Coppice.
+     * A cell, trimmed; empty if the line is shorter. Line breaks become spaces, so that a cell
+     * quoted in a message cannot forge a line of output.
      */
     String cell(int position) {
       String cell = position < cells.size() ? cells.get(position).strip() : "";
@@ -41,7 +41,10 @@ public interface Lines {
   /** The file, for messages. */
   Path file();
 
-  /** How numbers are written; empty for text. Excel and JSON have no decimal mark to find. */
+  /**
+   * The decimal notation, which is fixed for Excel and JSON; empty for text, where it must be
+   * detected.
+   */
   default Optional<Notation> notation() {
     return separator().isEmpty() ? Optional.of(Notation.POINT) : Optional.empty();
   }

@@ -48,8 +48,8 @@ final class ParquetReader {
   private static final String BYTES = "bytes";
 
   /**
-   * Silenced, or the library would tell every user about the processor. The field keeps the logger
-   * and its level alive.
+   * Silenced, or the library would log the CPU's features. The field keeps the logger and its level
+   * alive.
    */
   private static final Logger LIBRARY = Logger.getLogger("dev.hardwood");
 
@@ -62,7 +62,7 @@ final class ParquetReader {
    *
    * @param position in the file; -1 for a list or group that is ignored
    * @param names of its columns in the table
-   * @param classes that its numbers mean; empty for most
+   * @param classes the class names, if its values are class indices; otherwise empty
    */
   private record Source(SchemaNode node, int position, List<String> names, List<String> classes) {
 
@@ -195,7 +195,9 @@ final class ParquetReader {
     }
   }
 
-  /** Whether a column has lists, groups or files. Only their values tell more. */
+  /**
+   * Whether a column has lists, structs or binary files, whose layout only a sample value shows.
+   */
   private static boolean mayHoldSeveral(SchemaNode node) {
     return !(node instanceof PrimitiveNode primitive)
         || primitive.type() == PhysicalType.BYTE_ARRAY && primitive.logicalType() == null;
@@ -227,7 +229,7 @@ final class ParquetReader {
             && new ImageFile("", () -> new ByteArrayInputStream(bytes)).isImage();
   }
 
-  /** The hub knows which columns have classes, and how they are called. */
+  /** Describes a column, with any class names from the Hugging Face metadata. */
   private static Source source(
       SchemaNode node, int position, Object sample, ParquetFileReader reader, Table table)
       throws IOException {
@@ -272,7 +274,10 @@ final class ParquetReader {
     }
   }
 
-  /** Returns the number of rows. Those of a damaged file may never end. */
+  /**
+   * Adds rows to the table, and returns how many it read. It stops at {@code most}, because a
+   * damaged file may yield rows forever.
+   */
   private static int read(
       Path file,
       RowReader rows,

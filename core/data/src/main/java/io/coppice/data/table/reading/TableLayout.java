@@ -35,9 +35,9 @@ import java.util.stream.Stream;
  * @param header names of the columns; empty for those without a name
  * @param units that follow the numbers of each column, such as "cm"; empty for most
  * @param skipped lines before the first row of data
- * @param rows at least as many as there are
+ * @param rows an upper bound for the number of rows
  * @param noRows numbers of the lines below that hold something else than data
- * @param classLine a line with few different cells, like the classes of a table on its side
+ * @param classLine a line with few different cells, like the labels of a transposed table
  */
 record TableLayout(
     Lines lines,
@@ -55,7 +55,7 @@ record TableLayout(
   /** The comma comes after others, because it may be a decimal mark. */
   private static final List<Character> SEPARATORS = List.of('\t', ';', '|', ',', TextFile.BLANK);
 
-  /** Separates nothing, because no text has it. */
+  /** A separator that never occurs, to read whole lines. */
   private static final char NONE = '\u0001';
 
   private static final int SAMPLE = 1000;
@@ -112,8 +112,8 @@ record TableLayout(
   /**
    * Finds the layout of a text file.
    *
-   * @param notes takes what a person should know about the file
-   * @throws DataFormatException if it is empty, or numbers have two readings
+   * @param notes collects notes for the user about the file
+   * @throws DataFormatException if it is empty, or its decimal mark is ambiguous
    */
   static TableLayout of(TextFile file, TableOptions options, Notes notes) throws IOException {
     if (file.isGuessed()) {
@@ -125,12 +125,12 @@ record TableLayout(
     return new Finder(sample(file, options), options, notes).find();
   }
 
-  /** The number in a cell; NaN if it is none. */
+  /** The number in a cell; NaN if it is not a number. */
   float number(int column, String text) {
     return fileFormat.notation().number(CellMarks.withoutUnit(text, units.get(column)));
   }
 
-  /** Finds the layout of a file whose cells are known. */
+  /** Finds the layout of a file that is already split into cells, such as Excel or JSON. */
   static TableLayout of(Lines lines, TableOptions options, Notes notes) throws IOException {
     return new Finder(Sample.of(lines), options, notes).find();
   }
@@ -187,7 +187,7 @@ record TableLayout(
         .orElse(whole);
   }
 
-  /** Reads the whole file once, to tell names from data and points from commas. */
+  /** Reads the whole file once, to detect the header and the decimal mark. */
   private static final class Finder {
 
     private final Lines source;
@@ -308,7 +308,7 @@ record TableLayout(
     /** Looks at all cells, and returns the lines that repeat the first one. */
     private List<Long> readAll() throws IOException {
       Line first = lines.get(top);
-      List<Long> repeated = new ArrayList<>(); // files were put together
+      List<Long> repeated = new ArrayList<>(); // headers of concatenated files
       Line tooWide = null;
       try (Stream<Line> whole = source.read()) {
         for (Iterator<Line> rest = whole.skip(top + 1L).iterator(); rest.hasNext(); rows++) {
@@ -338,7 +338,7 @@ record TableLayout(
       return repeated;
     }
 
-    /** Only text files have quotation marks. */
+    /** Refuses an unclosed quotation mark in a text file. */
     private void checkQuotes(Line line) {
       if (line.cells().size() < width
           && source.notation().isEmpty()
@@ -387,7 +387,7 @@ record TableLayout(
 
     /**
      * Whether the first line holds data: it has numbers in columns of numbers, or words that occur
-     * again below. Names may be numbers, too, if they count or are years.
+     * again below. Consecutive numbers and years count as column names.
      */
     private boolean isData() {
       Cells cells = cells(top);
@@ -409,8 +409,8 @@ record TableLayout(
     }
 
     /**
-     * Whether the line below the first names has more different ones. If it has others, such as
-     * units, it is left out.
+     * Whether the second line is the real header, because it has more distinct names. Another line
+     * of text there, such as units, is skipped.
      */
     private boolean hasMoreNames(int below) {
       if (lines.size() - top < MIN_LINES) {

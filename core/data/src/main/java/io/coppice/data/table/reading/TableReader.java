@@ -36,7 +36,9 @@ public final class TableReader {
   /** Spark moves a column into the names of folders, such as {@code ward=east}. */
   private static final Pattern FOLDER_KEY = Pattern.compile("([\\w.-]+)=[^/]*/");
 
-  /** Sink connectors name folders by these, which were never columns. */
+  /**
+   * Partition keys of Kafka's sink connectors. They were never columns, so they need no warning.
+   */
   private static final String USUAL_KEYS = "partition|topic|year|month|day|hour|minute|date|dt";
 
   private TableReader() {}
@@ -84,7 +86,10 @@ public final class TableReader {
     return table.images().isEmpty() ? EncodableSamples.of(table) : ImageTable.read(table);
   }
 
-  /** The fields of all JSON and Avro files. Producers omit nulls, and schemas evolve. */
+  /**
+   * The union of the fields of all JSON and Avro files, because producers omit nulls, and schemas
+   * evolve.
+   */
   private static List<String> fields(List<Path> files, Table table) {
     TableOptions options = table.options();
     Notes notes = table.notes();
@@ -142,7 +147,7 @@ public final class TableReader {
     }
   }
 
-  /** The agreed layout, or else a guess. */
+  /** The layout stored at consent, or else a newly detected one. */
   private static TableLayout layout(Path file, List<String> fields, Table table)
       throws IOException {
     TableOptions options = table.options();
@@ -173,7 +178,7 @@ public final class TableReader {
             TextFile.open(file, options.encoding().map(Charset::forName)), options, table.notes());
   }
 
-  /** The parser wraps every failure, and says in which line its row starts. */
+  /** Turns a failure of the CSV parser into an error for the user, with the line number. */
   private static DataFormatException refusal(Path file, CsvParseException e) {
     String line = e.getMessage().replaceFirst("(?s).*?(?:line (\\d+).*|$)", "$1");
     return switch (e.getCause()) {

@@ -38,7 +38,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
   /** Bytes without a meaning in Windows-1252. */
   private static final String UNDEFINED = "\u0081\u008d\u008f\u0090\u009d";
 
-  /** The first letter with an accent there. */
+  /** The first accented letter of Windows-1252's main block. */
   private static final int FIRST_LETTER = 0xc0;
 
   /** The longest usual sequence of non-ASCII letters in a word, as in "größe". */

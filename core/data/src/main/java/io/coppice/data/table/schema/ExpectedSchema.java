@@ -31,32 +31,38 @@ import java.util.stream.IntStream;
  * column.
  */
 /*
- *  An operator can find out whether a definition matches. So a schema has no count, no scaling
- *  and no rare word, and the operator cannot move any of its thresholds.
+ * An operator sees whether a run is refused, and so could probe this schema. It therefore has no
+ * count, no scaling and no rare category, and the operator cannot move any of its thresholds.
  */
 public final class ExpectedSchema {
 
   private final Dataset data;
 
-  /** One for each person, so that a person with many rows changes no kind. */
+  /**
+   * One row for each person, so that a person with many rows cannot change a column's inferred
+   * type.
+   */
   private final int[] firstRows;
 
   private final Optional<TableSamples> samples;
   private final Optional<Table> table;
 
-  /** Empty if no title tells it. */
+  /** Empty unless the owner's options or a usual title identify the label column. */
   private final Optional<Column> label;
 
   private final Map<Column, ExpectedKind> kinds = new LinkedHashMap<>();
 
-  /** The values that no list of classes may lack, by column. */
+  /**
+   * The frequent values of each column, which a run must list as classes if that column is its
+   * label.
+   */
   private final Map<Column, List<String>> words = new HashMap<>();
 
-  /** The classes of images and arrays that no definition may lack. Empty for a table. */
+  /** The frequent classes of images or arrays, which a run must list. Empty for a table. */
   private final List<String> classes;
 
   /**
-   * @param data as they were read
+   * @param data before preprocessing
    */
   public ExpectedSchema(Dataset data) {
     this.data = data;
@@ -94,7 +100,7 @@ public final class ExpectedSchema {
     return label.equals(Optional.of(column));
   }
 
-  /** The names that at least five people have, and more of them than a run may leave out. */
+  /** The values that at least five people have, and too large a share of them for a run to skip. */
   private static List<String> frequent(IntFunction<String> names, long[] persons) {
     Map<String, Integer> counts =
         RareValueSuppression.countPeople(persons.length, names, i -> persons[i]);
@@ -146,7 +152,7 @@ public final class ExpectedSchema {
                 : "each sample; if a column identifies people, write 'together: COLUMN'");
   }
 
-  /** Whether the owner has declared a column of lasting identifiers. */
+  /** Whether the owner has declared a column of identifiers that are stable across exports. */
   public boolean hasIdentifier() {
     return data.grouping().identifier().isPresent();
   }
@@ -160,7 +166,7 @@ public final class ExpectedSchema {
   }
 
   /**
-   * How a definition reads the data in another way; nothing if it matches. It may read fewer
+   * How a run's preprocessing departs from this schema; nothing if it matches. It may read fewer
    * columns, and know more classes.
    *
    * @param isStrict whether classes and the number of columns count. Not under differential
@@ -186,7 +192,7 @@ public final class ExpectedSchema {
         found.add(new SchemaDifference.MissingClasses(lacking));
       }
     }
-    // Without noise, skipping an exact number could show the one person who has it.
+    // Without differential privacy, skipping an exact number could show the one person who has it.
     if (isStrict
         && named.isPresent()
         && (spec.target().isPresent() || !table.orElseThrow().options().ranges().isEmpty())
@@ -215,7 +221,10 @@ public final class ExpectedSchema {
     return table.flatMap(rows -> rows.find(name));
   }
 
-  /** The column's own guess would not do, because a change of the options voids it. */
+  /**
+   * Reports a column that was added after consent. It asks the stored schema, because {@link
+   * Column#agreed} is empty once the column's options change.
+   */
   private void noteIfNew(Column column, List<SchemaDifference> found) {
     Optional<AgreedSchema> agreed = table.orElseThrow().options().agreed();
     if (kinds.get(column) != ExpectedKind.MISSING

@@ -28,7 +28,7 @@ public sealed interface SchemaDifference {
 
   record FewColumns(int count) implements SchemaDifference {}
 
-  /** Whether the run reads a column that only a yes opens. */
+  /** Whether the run reads a column that needs the owner's explicit consent. */
   default boolean opensColumn() {
     return this instanceof UnreadColumn || this instanceof NewColumn;
   }

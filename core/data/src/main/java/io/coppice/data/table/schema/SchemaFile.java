@@ -46,7 +46,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
   /**
    * Reads a schema.
    *
-   * @param label a column that somebody has chosen; it counts more than the file's
+   * @param label a label column that overrides the file's
    * @throws DataFormatException if the file is malformed, or describes no label or no feature
    */
   public static SchemaFile read(Path file, Optional<String> label) {

@@ -52,8 +52,8 @@ public final class SchemaInference {
   private final DataSpec proposed;
 
   /**
-   * @param data labelled rows, as they were read
-   * @throws DataFormatException if they are no table, or have nothing to learn from
+   * @param data labelled rows, before preprocessing
+   * @throws DataFormatException if they are not a table, or have nothing to learn from
    */
   public SchemaInference(Dataset data) {
     this.data = data;
@@ -71,7 +71,7 @@ public final class SchemaInference {
    * Reduces a table's proposal to a schema. Ranges replace its means and knots, and class shares
    * are dropped.
    *
-   * @param data labelled rows, as they were read; or the empty table of a {@link SchemaFile}
+   * @param data labelled rows, before preprocessing; or the empty table of a {@link SchemaFile}
    */
   public static DataSpec schemaOf(Dataset data, DataSpec proposed) {
     TableSamples samples = TableSamples.of(data).orElse(null);
@@ -102,7 +102,7 @@ public final class SchemaInference {
     return schema.predicting(Target.ofRange(range.getFirst(), range.getLast()).in(target.unit()));
   }
 
-  /** The guessed range, or three deviations to each side if the rows are too few for one. */
+  /** The guessed range, or the mean ± 3 standard deviations if the rows are too few for one. */
   private static List<Double> rangeOrSpread(
       Dataset data, Column column, double mean, double deviation) {
     List<BigDecimal> guessed = range(data, column);
@@ -144,13 +144,16 @@ public final class SchemaInference {
         + formatLine("encoding", options.encoding(), FileFormat::encoding)
         + formatLine("separator", options.separator(), format -> quoted(format.separator()))
         + formatLine(
-            "# decimal", // as a key, it would also count for Excel and JSON files
+            "# decimal", // commented out, or it would apply to Excel and JSON too
             options.decimal(),
             format -> quoted(format.notation() == Notation.POINT ? "." : ","))
         + formatLine("header", options.header(), format -> String.valueOf(format.hasHeader()));
   }
 
-  /** Empty if the key is given, or the files differ in it. */
+  /**
+   * The YAML line for a detected format option; empty if the owner has set it, or the files
+   * disagree.
+   */
   private String formatLine(String key, Optional<?> given, Function<FileFormat, String> value) {
     List<String> found =
         samples.table().formats().values().stream()
@@ -233,7 +236,7 @@ public final class SchemaInference {
     return Optional.empty();
   }
 
-  /** Exports usually keep the rows of a person together. */
+  /** Whether equal numbers come in consecutive rows, which suggests that they identify people. */
   private static boolean comesInBlocks(Column column) {
     long changes =
         IntStream.range(1, column.size())
@@ -245,7 +248,10 @@ public final class SchemaInference {
         && changes < 1.1 * column.different();
   }
 
-  /** What five people reach, with room for other sites, and rounded outwards. */
+  /**
+   * A range for a column that reveals no individual: its {@link Bounds}, widened for other sites,
+   * and rounded outwards.
+   */
   private static List<BigDecimal> range(Dataset data, Column column) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
     Bounds found =
@@ -270,7 +276,7 @@ public final class SchemaInference {
     return new TableReview(samples, data, new Notes()).frequent(column.original());
   }
 
-  /** A string of JSON is one of YAML, too. */
+  /** Quotes a text for YAML if needed. A JSON string is valid YAML. */
   private static String quoted(String text) {
     return text.matches(
             "(?i)(?!(null|true|false|yes|no|on|off)$)(\\p{L}[\\p{L}\\d_. -]*|0|[1-9]\\d*)")

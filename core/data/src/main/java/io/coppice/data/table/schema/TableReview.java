@@ -44,12 +44,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Suggests what a run should do with each column of a table, and tells people what they should
- * know: what is left out, what is missing, and what looks wrong.
+ * Suggests what a run should do with each column of a table, and tells users what they should know:
+ * what is left out, what is missing, and what looks wrong.
  */
 public final class TableReview {
 
-  /** Rarer words may name a person. */
+  /** Rarer categories are not listed, because they could identify a person. */
   private static final int MIN_ROWS = RareValueSuppression.MIN_PEOPLE;
 
   /** The most codes that are kept of one column, because each becomes an input. */
@@ -58,7 +58,7 @@ public final class TableReview {
   /** More values that look like numbers with a decimal comma are hardly categories. */
   private static final int MAX_NUMERALS = 20;
 
-  /** A class is rare below this part of its share among equal classes. */
+  /** A class is rare below this fraction of the share that it would have in balanced data. */
   private static final double RARE = 0.2;
 
   /** From so many rows, even a rare class can be learnt. */
@@ -169,7 +169,8 @@ public final class TableReview {
     int different = column.different();
     int filled = column.filled();
     if (filled == 0
-        || (different == 1 && column.missing() < MIN_ROWS)) { // else a cross, or nothing
+        // One value and blanks form a checkbox.
+        || (different == 1 && column.missing() < MIN_ROWS)) {
       return Optional.of(filled == 0 ? "empty" : "constant");
     }
     if (column.role() != ColumnRole.VALUES) {
@@ -204,7 +205,7 @@ public final class TableReview {
   /**
    * Tells a category from free text.
    *
-   * @param frequent the words that five people have
+   * @param frequent the values that at least five people have
    */
   static boolean isCategory(Column column, List<String> frequent) {
     boolean areFew =
@@ -217,7 +218,9 @@ public final class TableReview {
             && 2 * column.count(new Vocabulary(frequent)::contains) > column.filled());
   }
 
-  /** The words that may be in a definition, in their usual order and most frequent spelling. */
+  /**
+   * The categories that are frequent enough to publish, sorted, and in their most common spelling.
+   */
   List<String> frequent(Column column) {
     Map<String, Integer> counts = countPeople(column);
     return counts.keySet().stream()
@@ -237,7 +240,7 @@ public final class TableReview {
         .toList();
   }
 
-  /** How many people have each word of a column. If no column names people, it counts rows. */
+  /** How many people have each word of a column. If no column identifies people, it counts rows. */
   private Map<String, Integer> countPeople(Column column) {
     if (labelled.personColumn().isEmpty() || !column.hasWords()) {
       return column.counts();
@@ -324,7 +327,10 @@ public final class TableReview {
     }
   }
 
-  /** Time and event are two halves of one outcome, so neither is known beforehand. */
+  /**
+   * Whether this column and the label are the time and event of one survival outcome. The column
+   * then leaks the label.
+   */
   private boolean isSurvivalOutcome(Column column) {
     Column label = samples.classes().column().orElseThrow();
     return samples.length() == 1
@@ -360,7 +366,10 @@ public final class TableReview {
         column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty(), ramps(column));
   }
 
-  /** None for windows, which would multiply the inputs. */
+  /**
+   * A column's piecewise-linear encoding. Tiny tables get none, nor do windows, which would have
+   * too many inputs.
+   */
   private Optional<PiecewiseLinearEncoding> ramps(Column column) {
     if (isTiny() || samples.length() > 1) {
       return Optional.empty();
