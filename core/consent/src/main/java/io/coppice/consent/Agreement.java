@@ -14,7 +14,8 @@ import java.util.Optional;
  *
  * @param preprocessing empty if only the answer was recovered, until a run has it again
  * @param differences from the owner's schema, when the question came up
- * @param derivedFrom the id of the statistics whose consent this one has used up
+ * @param derivedFrom identifies the statistics run whose consent covered this preprocessing. Each
+ *     covers only one
  * @param recovered whether the answer is from a damaged or edited file. What it has covered is
  *     unknown, so no other preprocessing is agreed to without a question
  */
@@ -27,12 +28,15 @@ record Agreement(
 
   enum Answer {
     OPEN,
-    /** The owner's no to a question. It takes back no yes. */
+    /** The owner has declined when asked. That does not revoke any earlier consent. */
     DECLINED,
     /** The owner has revoked an earlier consent by editing the file, where it writes "no". */
     NO,
     YES,
-    /** Covered by what {@code join} has shown. */
+    /**
+     * Agreed without a question: it is the first one that matches the schema that {@code coppice
+     * join} showed, or is derived from agreed statistics.
+     */
     FIRST,
     /**
      * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
@@ -40,10 +44,13 @@ record Agreement(
      */
     ONLY_WITH_NOISE,
     /**
-     * It was agreed to, but now reads a column that the table has gained or the owner has closed.
+     * It was agreed to, but now reads a column that the table has gained or the owner has excluded.
      */
     OUTDATED,
-    /** The owner's no to an outdated one. Unlike after DECLINED, runs may have used it. */
+    /**
+     * The owner has declined an {@link #OUTDATED} one. Unlike with {@link #DECLINED}, runs may have
+     * used it.
+     */
     DISCONTINUED;
 
     boolean isRefusal() {
@@ -67,7 +74,7 @@ record Agreement(
 
   enum Purpose {
     TRAINING,
-    /** The aliases keep the answers in older directories. */
+    /** The aliases let files of older versions be read. */
     @JsonAlias({"exact_statistics", "noisy_statistics"})
     STATISTICS
   }
@@ -111,7 +118,7 @@ record Agreement(
     return answer == Answer.NO && !recovered;
   }
 
-  /** The same refusal, after the owner has agreed to take part again. */
+  /** Keeps this refusal, but no longer counts it as a withdrawal from all runs. */
   Agreement afterRenewal() {
     return new Agreement(answer, preprocessing, differences, derivedFrom, true);
   }

@@ -11,8 +11,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The cohorts that private runs have used: sets of samples, known only by their hashes. Against a
- * differencing attack, any two are equal or differ by a least number of people.
+ * The sets of samples ("cohorts") that earlier runs have used, stored as hashes. Any two must be
+ * equal or differ by a minimum number of people. Otherwise subtracting two runs' results would
+ * expose an individual (a differencing attack).
  */
 /*
  * Comparing with the last cohort is not enough. If 49 people stay out with one who was removed,
@@ -25,10 +26,10 @@ public final class CohortHistory {
   /** The number of each sample, by hash. */
   private final Map<String, Integer> numbers = new LinkedHashMap<>();
 
-  /** By number of the sample. */
+  /** The hash of each sample's person, by the sample's number. */
   private final List<String> persons = new ArrayList<>();
 
-  /** Oldest first. */
+  /** The cohorts so far, oldest first. */
   private final List<BitSet> used = new ArrayList<>();
 
   /**
@@ -51,7 +52,7 @@ public final class CohortHistory {
     if (isAllowed(chosen)) {
       return chosen;
     }
-    // New samples wait, and the same others stay out as before.
+    // Prefer a similar earlier cohort whose samples all still exist. New samples then wait.
     for (BitSet earlier : used.reversed()) {
       if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * least)) {
         return (BitSet) earlier.clone();

@@ -32,10 +32,10 @@ public sealed interface ConsentDecision {
     PARTNERS,
     KEEPERS,
     PREPROCESSING,
-    /** Weights, network and scaling of a run with noise. */
+    /** Weights, network and scaling of a run with differential privacy. */
     NETWORK,
 
-    /** Histograms, and the one training without noise that follows them. */
+    /** Histograms, and the one training without differential privacy that follows them. */
     HISTOGRAMS,
     /** The run itself: see {@link RunConsent}. */
     RUN

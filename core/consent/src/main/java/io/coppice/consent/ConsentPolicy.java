@@ -48,7 +48,10 @@ public final class ConsentPolicy {
   private final VerifiedLinks links;
   private final Notifier say;
 
-  /** By the digest of a definition, because a rolled back log may reuse an id. */
+  /**
+   * Caches the checks of initial weights by the run's digest, because a rolled-back log may reuse
+   * an id.
+   */
   private final Map<String, RunFacts.Start> starts = new HashMap<>();
 
   private final Set<RaisedQuestion> raised = ConcurrentHashMap.newKeySet();
@@ -59,7 +62,7 @@ public final class ConsentPolicy {
     this.say = say;
   }
 
-  /** For an owner who answers questions, and takes part in private runs only. */
+  /** For an owner who answers questions, and takes part in runs with secure aggregation only. */
   public ConsentPolicy(PartnerHome home) {
     this(home, false, _ -> {});
   }
@@ -78,15 +81,15 @@ public final class ConsentPolicy {
         say);
   }
 
-  /** For fixed answers, without a memory. */
+  /** For a service whose consent is fixed by options, and which stores nothing. */
   public static ConsentPolicy of(Terms terms) {
     return of(terms, Optional.empty(), Optional.empty());
   }
 
   /**
-   * For fixed answers.
+   * For a service whose consent is fixed by options.
    *
-   * @param home remembers seals, and the keys that earlier lists of partners had
+   * @param home stores digests to detect a rolled-back log, and the partners' earlier keys
    * @param budget the file that counts runs with differential privacy
    */
   public static ConsentPolicy of(Terms terms, Optional<PartnerHome> home, Optional<Path> budget) {
@@ -104,7 +107,7 @@ public final class ConsentPolicy {
     return new ConsentPolicy(new ConsentStore(() -> terms, home, budget), _ -> {});
   }
 
-  /** The state as of now, without the budget. */
+  /** The state as of now, without the privacy budget. */
   public ConsentState state() {
     return store.read();
   }
@@ -180,7 +183,7 @@ public final class ConsentPolicy {
   }
 
   /**
-   * Decides whether an agent joins with data of this schema, and reserves the run's budget.
+   * Decides whether an agent joins with data of this schema, and reserves the run's privacy budget.
    *
    * @param hasNewPeople see {@link PartnerData#hasNewPeople}; called only if it matters
    * @param cohort see {@link PartnerData#cohort}; called only if it matters
@@ -209,7 +212,8 @@ public final class ConsentPolicy {
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       boolean isDerived = statistics.filter(source -> after.follows(run, source)).isPresent();
-      if (!isDerived && !run.countsRawValues()) { // with noise, these need no question
+      // Differential privacy allows these differences, so only report them.
+      if (!isDerived && !run.countsRawValues()) {
         schema.get().differences(run.dataSpec(), true).stream()
             .map(SchemaDifference::sentence)
             .forEach(line -> say.info("Run " + run.id() + ": " + line));
@@ -219,9 +223,9 @@ public final class ConsentPolicy {
   }
 
   /**
-   * Charges a run to the people who can afford it, if the budget counts per person. Call it after
-   * {@link #decideData}. The others add nothing to any sum. They are still computed, because the
-   * agent's speed would otherwise tell how many there are.
+   * Charges a run to each person who has enough privacy budget left, if budgets are per person.
+   * Call it after {@link #decideData}. The other people contribute nothing. Their samples are still
+   * processed, because the agent's speed would otherwise reveal their number.
    *
    * @throws RefusedException if the budget's files are damaged
    * @throws UserError if the disk fails; a retry may succeed
@@ -300,7 +304,10 @@ public final class ConsentPolicy {
     change(state -> state.with(state.preprocessing().withAnswer(run, agrees)));
   }
 
-  /** Stores the answer about a run. Without noise, a yes also covers its preprocessing. */
+  /**
+   * Stores the answer about a run. Without differential privacy, a yes also covers its
+   * preprocessing.
+   */
   public void rememberRun(TrainingPlan run, boolean agrees) {
     change(
         state -> {
@@ -315,7 +322,8 @@ public final class ConsentPolicy {
 
   /** Retires the keys that the relay no longer lists. */
   void noteDepartures(RelayTransport relay, EventLog log) {
-    // In this order, because the owner may agree to a newcomer while the list is on its way.
+    // Read the state before the relay's list. Otherwise a partner accepted in between would seem to
+    // have left.
     ConsentState before = state();
     if (before.terms().peers() instanceof Terms.Asked) {
       Set<Partner> gone =
@@ -372,7 +380,10 @@ public final class ConsentPolicy {
     return starts.get(run.digest());
   }
 
-  /** Keepers check no weights of a run with noise, so the agent follows the links itself. */
+  /**
+   * Traces a run's initial weights back through the runs that it continues. With differential
+   * privacy the agent must do that itself, because keepers do not check the weights.
+   */
   private RunFacts.Ancestry ancestry(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {
     PrivacyBudget budget = store.budget();
@@ -409,7 +420,8 @@ public final class ConsentPolicy {
   }
 
   /**
-   * The verified statistics that a run's preprocessing follows from, if they may spare a question.
+   * Finds a verified statistics run from which this run's preprocessing is derived, and whose
+   * consent therefore covers it.
    */
   private Optional<TrainingPlan> statistics(EventLog log, TrainingPlan run, ConsentState state)
       throws InterruptedException {

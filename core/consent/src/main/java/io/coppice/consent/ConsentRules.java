@@ -137,7 +137,10 @@ public final class ConsentRules {
                     keeper));
   }
 
-  /** What the owner knows better than the log. It also counts for runs that have begun. */
+  /**
+   * Objects to revoked keys and rolled-back runs. The partner's own records overrule the log here,
+   * even for runs that have begun.
+   */
   private Optional<ConsentDecision> memory() {
     boolean isLost = state.lostRuns().contains(run.id());
     Set<Partner> retired = sets.retired(run.partners());
@@ -164,7 +167,7 @@ public final class ConsentRules {
 
   /**
    * Sums with and without a partner allow a differencing attack, so owners agree to whole sets.
-   * Under noise, it is enough that they know every key.
+   * With differential privacy, it is enough that they know every key.
    */
   private Optional<ConsentDecision> partners() {
     Set<Partner> all = run.partners();
@@ -210,8 +213,8 @@ public final class ConsentRules {
   }
 
   /**
-   * The operator may pretend any outage. So the keeper that the owner trusts must be in the round,
-   * and one round never gets updates for two sets of keepers.
+   * Checks the keepers of a round, because the operator could fake their outages. The keeper that
+   * the owner trusts must be present, and no round gets updates for two sets of keepers.
    */
   private Optional<ConsentDecision> roundKeepers(int round, Map<String, KeeperKeys> keepers) {
     if (!run.mayLackKeepers()) {
@@ -261,7 +264,7 @@ public final class ConsentRules {
 
   private Optional<ConsentDecision> recipe(RunFacts.Start start) {
     if (!run.isPrivate() || run.hasDifferentialPrivacy()) {
-      return Optional.empty(); // noise protects the sums; agents also check timing()
+      return Optional.empty(); // with differential privacy, timing() checks the run instead
     }
     return (checksLink() ? link(start) : foreignWeights())
         .or(() -> DefinitionValidator.refusal(run.definition()).flatMap(this::decline))
@@ -289,7 +292,10 @@ public final class ConsentRules {
     return terms.weights() == Terms.Weights.VERIFIED || checksForOthers;
   }
 
-  /** Invented partners could have trained any weights. */
+  /**
+   * Checks that a run starts from the model of an earlier run with known partners. Unknown ones
+   * could be the operator's fakes, and could have trained any weights.
+   */
   private Optional<ConsentDecision> link(RunFacts.Start start) {
     String subject =
         "Run %s continues run %s".formatted(run.id(), run.continuesFrom().orElseThrow().getRun());
@@ -310,7 +316,10 @@ public final class ConsentRules {
                 + ".");
   }
 
-  /** An owner who can be asked decides about them with the recipe. */
+  /**
+   * Refuses initial weights from an untrusted operator. For a new model, an interactive owner is
+   * asked later instead, together with the run's settings.
+   */
   private Optional<ConsentDecision> foreignWeights() {
     boolean isTrusted =
         terms.weights() == Terms.Weights.ANY
@@ -328,7 +337,7 @@ public final class ConsentRules {
   private Optional<ConsentDecision> samplesPerRound() {
     var training = run.definition().getTraining();
     long used = (long) training.getLocalSteps() * training.getBatchSize();
-    return run.hasExactSums() // these are over all samples
+    return run.hasExactSums() // such runs use all samples in each round
         ? Optional.empty()
         : enough(
             AbsenceReason.CONSENT, "Run " + run.id() + " uses only %d samples of an agent", used);
@@ -349,7 +358,10 @@ public final class ConsentRules {
 
   // The use of the data
 
-  /** The keeper continues, because it reads no data, and the other partners may need it. */
+  /**
+   * Stops the agent after consent is withdrawn. The keeper continues, because it reads no data, and
+   * the other partners may need it.
+   */
   private Optional<ConsentDecision> withdrawal() {
     return refuseIf(
         state.isWithdrawn(),
@@ -485,7 +497,10 @@ public final class ConsentRules {
         && !(terms.weights() == Terms.Weights.ANY && terms.trustsRecipes());
   }
 
-  /** Noise does not hide how long an update takes: see {@link TimingRisks}. */
+  /**
+   * Checks for timing side channels, which differential privacy does not cover: see {@link
+   * TimingRisks}.
+   */
   private Optional<ConsentDecision> timing(RunFacts.Data data) {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
@@ -509,9 +524,10 @@ public final class ConsentRules {
   }
 
   /**
-   * Decides about histograms before a training without noise. An owner who requires noise is asked
-   * for an exception, and pays for them. Any other gives them free, but only once per cohort
-   * without a question.
+   * Decides about the noisy histograms that prepare a training without differential privacy. An
+   * owner who requires differential privacy is asked for an exception, and its privacy budget is
+   * charged. For other owners they cost no budget, but repeating them on the same samples needs
+   * consent.
    */
   private Optional<ConsentDecision> histograms(RunFacts.Data data) {
     PrivacyBudget budget = state.budget().releasing(data.endedRuns()::contains);
@@ -541,7 +557,8 @@ public final class ConsentRules {
   }
 
   /**
-   * Whether the owner's options allow this run to count a cohort again. Each name allows that once.
+   * Whether the owner's options allow this run to repeat histograms of the same samples. Each run
+   * named in {@code --run} may do so once.
    */
   private boolean isNamedRepeat(List<String> earlier) {
     String name = firstAttempt(run.id());
@@ -597,8 +614,8 @@ public final class ConsentRules {
   }
 
   /**
-   * People were admitted to a run at the price that it had reserved. If an operator makes it
-   * dearer, all runs count for everybody.
+   * Charges a round to the privacy budget. Per-person budgets were checked against the run's
+   * reserved cost. If it now costs more, all runs are counted against every person.
    */
   private Optional<ConsentDecision> spend(int round, Map<String, KeeperKeys> keepers) {
     if (!run.hasDifferentialPrivacy()) {
@@ -645,7 +662,7 @@ public final class ConsentRules {
         AbsenceReason.UNANSWERED, "Run %s waits: you have not %s.".formatted(run.id(), what));
   }
 
-  /** Options are fixed answers, so their owner is never asked. */
+  /** Asks an interactive owner, and refuses for a service whose consent is fixed by options. */
   private Optional<ConsentDecision> ask(Objection why, Subject subject, Set<Partner> partners) {
     return Optional.of(isAsked() ? new Ask(state, why, subject, partners) : new Refuse(state, why));
   }

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * All that a partner has agreed to, seen and spent. Immutable.
+ * A partner's answers, its records of earlier runs, and its spent privacy budget. Immutable.
  *
  * @param lostRuns ids of runs of which the partner has seen more than the log has now
  * @param isWithdrawn whether the owner has taken back its consent, so that no run may read its data
@@ -20,7 +20,7 @@ public record ConsentState(
     PrivacyBudget budget,
     boolean isWithdrawn) {
 
-  /** The state of a partner without a past. */
+  /** The state of a new partner. */
   static ConsentState of(Terms terms) {
     return new ConsentState(
         terms,

@@ -7,16 +7,18 @@ import java.util.Locale;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** Which definitions the owner of an agent or keeper has agreed to. */
+/**
+ * The option {@code --definition}, which restricts an agent or keeper to the run with one digest.
+ */
 public final class DefinitionOption {
 
   @Option(names = "--definition", paramLabel = "DIGEST")
   private String definition;
 
   /**
-   * The first digits of its digest; empty if the owner has named none.
+   * The first digits of the allowed run's digest; empty if the owner has named none.
    *
-   * @throws UserError if this is no digest
+   * @throws UserError if this is not a digest
    */
   public Optional<String> read() {
     return Optional.ofNullable(definition)

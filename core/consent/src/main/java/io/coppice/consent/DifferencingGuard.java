@@ -33,13 +33,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Chooses the samples for private runs without noise, so that the difference of two sums shows no
- * single person. It keeps a {@link CohortHistory} of keyed hashes in the partner's directory.
+ * Prevents differencing attacks on runs without differential privacy. It holds back samples, so
+ * that subtracting two runs' aggregates exposes no individual. It keeps a {@link CohortHistory} of
+ * keyed hashes in the partner's directory.
  */
 /*
- * A mapping in data.yaml changes what runs read, but no person. If it made all rows new, one new
- * person could hide among them. So the main history knows the cells of the files. But mapping a rare
- * word changes only a few rows, so a second history knows the mapped words.
+ * The main history hashes the cells before any mapping in data.yaml. Otherwise a new mapping would
+ * make all rows look new, and one added person would go unnoticed. But mapping a rare category
+ * changes only a few rows, so a second history hashes the mapped cells.
  */
 public final class DifferencingGuard {
 
@@ -48,7 +49,9 @@ public final class DifferencingGuard {
   private static final String ALL = "samples.txt";
   private static final String MAPPED = "samples-mapped.txt";
 
-  /** The two sides of a validation split, and the held-out rows that runs could use. */
+  /**
+   * The history files for training rows, held-out rows, and the held-out rows that runs could use.
+   */
   private static final String TRAINING = "training.txt";
 
   private static final String HELD_OUT = "held-out.txt";
@@ -65,11 +68,15 @@ public final class DifferencingGuard {
   private final CohortHistory history;
 
   /**
-   * A second guard for the mapped words. Only the main guard has one, once words have been mapped.
+   * A second guard for the cells after the owner's mapping; empty if there has never been a
+   * mapping.
    */
   private Optional<DifferencingGuard> mapped = Optional.empty();
 
-  /** Tell rows apart. They stay the same, otherwise a further column would make all rows new. */
+  /**
+   * The columns that are hashed to recognise a row. They stay fixed, because an added column would
+   * make all rows look new.
+   */
   private final List<String> columns;
 
   private final Dataset data;
@@ -78,7 +85,7 @@ public final class DifferencingGuard {
   private int[] present;
 
   /**
-   * @param data as they were read
+   * @param data before preprocessing
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   public DifferencingGuard(PartnerHome home, Dataset data) {
@@ -90,8 +97,7 @@ public final class DifferencingGuard {
   }
 
   /**
-   * A second history for what runs make of the data: they may leave out classes, or use other
-   * columns.
+   * A guard for the rows as one run sees them, because it may skip classes or use other columns.
    */
   DifferencingGuard(PartnerHome home, Dataset data, DataSpec run) {
     this(
@@ -127,7 +133,8 @@ public final class DifferencingGuard {
                 .toList();
     try {
       history = new CohortHistory(least, lines.stream().skip(1));
-      if (!history.isEmpty()) { // otherwise most owners, who require noise, would hash in vain
+      // Hash lazily, since owners who require differential privacy never need it.
+      if (!history.isEmpty()) {
         numberSamples();
       }
     } catch (DataFormatException | IndexOutOfBoundsException e) {
@@ -203,7 +210,10 @@ public final class DifferencingGuard {
     return new DifferencingGuard(home, side, MIN, TRAINING, () -> titles(data));
   }
 
-  /** The history of the held-out rows. Of 50 new people, only about five are among them. */
+  /**
+   * The history of the held-out rows. They need their own, because only about five of 50 new people
+   * are held out.
+   */
   static DifferencingGuard ofHeldOut(PartnerHome home, Dataset data, Dataset side) {
     return new DifferencingGuard(home, side, MIN, HELD_OUT, () -> titles(data));
   }
@@ -213,7 +223,10 @@ public final class DifferencingGuard {
     return new DifferencingGuard(home, side, MIN, VALIDATED, () -> titles(data));
   }
 
-  /** The samples that several histories allow. What one leaves out is a change for the others. */
+  /**
+   * The samples that all guards allow. It repeats, because dropping samples for one can violate
+   * another.
+   */
   static Dataset choose(List<DifferencingGuard> histories, Dataset wanted) {
     Dataset chosen = wanted;
     for (DifferencingGuard history : histories) {
@@ -227,7 +240,10 @@ public final class DifferencingGuard {
     return TableSamples.of(data).map(table -> table.titles(names)).orElse(names);
   }
 
-  /** Row numbers and the date of an export change without any news about a person. */
+  /**
+   * The columns that a model would use. Row numbers and export dates are left out, because they
+   * change while the person does not.
+   */
   private static List<String> columns(Dataset data) {
     if (!data.hasClasses()) {
       return data.features();
@@ -259,12 +275,12 @@ public final class DifferencingGuard {
     return history.isEmpty() ? 0 : history.numberOf(numbers(choose(wanted)));
   }
 
-  /** The samples of fitted data that are in a cohort. */
+  /** The samples of preprocessed data that are in a cohort. */
   Dataset within(Dataset fitted, Dataset cohort) {
     return part(fitted, numbers(cohort)::get);
   }
 
-  /** Samples that this history is not about stay. */
+  /** Filters samples by their number in the history. Samples that it does not track are kept. */
   private Dataset part(Dataset data, IntPredicate which) {
     return data.where(i -> number(data.position(i)) < 0 || which.test(number(data.position(i))));
   }

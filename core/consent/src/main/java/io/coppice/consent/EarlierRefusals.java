@@ -13,8 +13,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads what protects an owner from the text files that directories had before their JSON files.
- * Refusals must survive every change of format. Consents are not taken over, but asked again.
+ * Reads an owner's refusals from the text files of older versions, because refusals must survive
+ * every change of format. Consent is not migrated, but asked for again.
  */
 final class EarlierRefusals {
 
@@ -29,7 +29,10 @@ final class EarlierRefusals {
         .findFirst();
   }
 
-  /** A yes expires, but stays in the list, because it tells which keys it has replaced. */
+  /**
+   * Reads the answers about partners. A yes expires, but stays listed to show which keys it
+   * replaced.
+   */
   static PartnerSets sets(PartnerHome home) {
     PartnerSets sets = new PartnerSets(List.of());
     for (String line : home.lines("sets.txt")) {
@@ -50,7 +53,10 @@ final class EarlierRefusals {
     return sets;
   }
 
-  /** After any decision about a run without noise, the next fresh start needs the owner's yes. */
+  /**
+   * If the old file has any decision about a run without differential privacy, the next training
+   * from scratch needs the owner's consent.
+   */
   static RunConsent runs(PartnerHome home) {
     String decided = "(YES|NO|USUAL)\t\\S+\t(FRESH|CONTINUED)\t.*";
     if (home.lines("recipes.txt").stream().noneMatch(line -> line.matches(decided))) {

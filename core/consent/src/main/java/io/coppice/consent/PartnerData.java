@@ -13,12 +13,17 @@ public interface PartnerData {
     return Optional.empty();
   }
 
-  /** Whether the data have 50 people whom no run without noise has used; false if unknown. */
+  /**
+   * Whether the data have 50 people whom no run without differential privacy has used; false if
+   * unknown.
+   */
   default boolean hasNewPeople() {
     return false;
   }
 
-  /** A number that changes only when the cohort of runs without noise does; 0 if unknown. */
+  /**
+   * Identifies the set of samples that a run without differential privacy would use; 0 if unknown.
+   */
   default int cohort() {
     return 0;
   }

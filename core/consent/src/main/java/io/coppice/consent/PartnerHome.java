@@ -53,35 +53,38 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public static final String INVITATION = "invitation";
   public static final String BUDGET = "budget.txt";
 
-  /** The file with the newest events, for people who do not see a service. */
+  /** The file with the latest messages, for owners whose partner runs in the background. */
   public static final String NEWS = "news.txt";
 
   /**
-   * The rows that were pulled from a topic, and those of a changed topic until they replace them.
+   * The file with the rows pulled from a Kafka topic. Rows from a changed source go to the trial
+   * file first.
    */
   public static final String SNAPSHOT = "snapshot/rows.jsonl";
 
   public static final String TRIAL_SNAPSHOT = "snapshot/trial.jsonl";
 
-  /** The question whether to take part at all. */
+  /** The file with the answer on taking part at all. */
   public static final String CONSENT = "consent.json";
 
   /** Exists while the consent is withdrawn. It is empty, so that it fits on a full disk. */
   private static final String WITHDRAWN = "withdrawn";
 
-  /** The question whether runs may bring networks of their own. */
+  /** The file with the answer on whether the operator may supply networks and initial weights. */
   public static final String ANY_NETWORK = "any-network.json";
 
-  /** The question whether the operator may choose the settings of runs without noise. */
+  /** The file with the answer on whether the operator may choose any training settings. */
   public static final String ANY_RECIPE = "any-recipe.json";
 
-  /** The question whether the rows describe no people. It is open until the answer is yes. */
+  /**
+   * The file with the confirmation that the rows describe no people. A no means that it is pending.
+   */
   public static final String NO_PEOPLE = "no-people.json";
 
-  /** The question whether runs need differential privacy. */
+  /** The file with the answer on whether runs need differential privacy. */
   private static final String NOISE = "noise.json";
 
-  /** The limit of the budget. Like the budget, it keeps its format in every version. */
+  /** The file with the privacy budget's limit. Its format must never change. */
   private static final String MAX_EPSILON = "max-epsilon";
 
   private static final String HEAD =
@@ -156,7 +159,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
   }
 
-  /** People start a partner inside a repository, where {@code git add} would take its key. */
+  /**
+   * Adds a {@code .gitignore}, so that the private key is not committed to a surrounding
+   * repository.
+   */
   private void hideFromGit() {
     if (Files.exists(directory.resolve(".git"))) {
       return; // the owner has chosen to keep this directory in git
@@ -170,7 +176,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Takes the directory for this process.
+   * Locks the directory for this process.
    *
    * @return empty if another one has it
    */
@@ -224,11 +230,14 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
         proxy.or(() -> last).filter(url -> !url.equals("none")));
   }
 
-  /** Reaches the log: redeems the invitation with the first call, and renews the voucher later. */
+  /**
+   * Connects to the relay. The first call redeems the invitation; later ones renew the voucher,
+   * which certifies the agent's key.
+   */
   public EventLog connect(Invitation invitation, Membership member) {
     invitation.redeem(member, Voucher.agentOf(partner, key()));
     write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
-    write(INVITATION, invitation.text()); // people delete what they have downloaded
+    write(INVITATION, invitation.text()); // a copy, in case the owner deletes the download
     return EventLog.of(member.cluster());
   }
 
@@ -241,7 +250,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     write(DATA, data.toAbsolutePath().normalize() + "\n");
   }
 
-  /** From now on, the owner's own code reads the data. */
+  /** Forgets the data's path, because the owner's own code reads the data from now on. */
   public void forgetData() {
     write(DATA, "");
   }
@@ -339,7 +348,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     writeJson(NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
   }
 
-  /** Notes that the data are a table. Until its owner has answered, runs need noise. */
+  /**
+   * Notes that the data are a table. Until its owner has answered, runs need differential privacy.
+   */
   public void openNoiseQuestion() {
     if (storedNoise().isEmpty()) {
       writeJson(NOISE, new Noise(noise() == Need.REQUIRED ? Need.REQUIRED : Need.UNANSWERED));
@@ -362,7 +373,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     writeJson(question, new Answer(answer));
   }
 
-  /** Empty if the owner has been asked neither for a limit, nor whether runs need noise. */
+  /**
+   * The limit of the privacy budget; empty if the owner has been asked neither for one, nor about
+   * differential privacy.
+   */
   public Optional<PrivacyBudget.Limit> limit() {
     return storedLimit()
         .map(PrivacyBudget.Limit::epsilon)
@@ -380,10 +394,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Stores a limit. With {@code always}, runs need noise from now on; with {@code none} alone, they
-   * do not, because they would guarantee nothing.
+   * Stores the limit for epsilon. {@code always} also makes differential privacy required. {@code
+   * none} alone makes it optional, because it guarantees nothing without a limit.
    *
-   * @throws IllegalArgumentException if this is no limit
+   * @throws IllegalArgumentException if this is not a valid limit
    */
   public void rememberLimit(String text) {
     PrivacyBudget.Limit limit = PrivacyBudget.Limit.parse(text);
@@ -395,7 +409,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.DEFAULT_LIMIT : text) + "\n");
   }
 
-  /** Keeps the keys of unfinished runs. */
+  /** The directory for the keeper's secret keys of unfinished runs. */
   public Path keeperDirectory() {
     return subdirectory("keeper");
   }

@@ -64,7 +64,10 @@ public record PartnerSets(List<Answer> answers) {
         Stream.concat(answers.stream(), Stream.of(new Answer(word, partners))).toList());
   }
 
-  /** Takes the owner's list as a yes. Known keys that it lacks count as withdrawn. */
+  /**
+   * Records the partners from a service's options as agreed. Known keys that are not listed count
+   * as withdrawn.
+   */
   PartnerSets withList(Set<Partner> listed) {
     Set<Partner> gone = missingFrom(listed);
     PartnerSets rest = gone.isEmpty() ? this : with(Word.GONE, gone);
@@ -109,7 +112,10 @@ public record PartnerSets(List<Answer> answers) {
         .collect(Collectors.toSet());
   }
 
-  /** Retired keys may be stolen, so a thief could have forged such a run. */
+  /**
+   * Whether all keepers of a run have replaced or withdrawn keys. Those may be stolen, so the run
+   * could be forged.
+   */
   public boolean hasOnlyRetiredKeepers(RunDefinition run) {
     Set<Partner> keepers = keepers(run);
     return run.isPrivate() && retired(keepers).equals(keepers);
@@ -146,7 +152,10 @@ public record PartnerSets(List<Answer> answers) {
         .count();
   }
 
-  /** Whether a "yes" could count: no key is replaced, and withdrawn ones are invited again. */
+  /**
+   * Whether the owner may be asked about these partners: no key is replaced, and withdrawn ones are
+   * invited again.
+   */
   public boolean mayAsk(Set<Partner> partners, List<String> invited) {
     return !hasReplaced(partners) && joined(invited).containsAll(retired(partners));
   }
@@ -168,7 +177,10 @@ public record PartnerSets(List<Answer> answers) {
     return gone;
   }
 
-  /** A partner next to the brokers has agents with keys of their own. No relay lists it. */
+  /**
+   * Whether a partner connects to Kafka directly, so that the relay does not list it. Its agents
+   * then have keys of their own.
+   */
   static boolean isDirect(Partner partner, TrainingPlan run) {
     return run.definition().getTrustedKeys() != null
         && run.partners().contains(partner)
@@ -179,7 +191,10 @@ public record PartnerSets(List<Answer> answers) {
                         && !agent.getPublicKey().equals(partner.getPublicKey()));
   }
 
-  /** Further keepers do no harm. But if one is missing, it may have been the honest one. */
+  /**
+   * Whether the owner trusts these keepers; empty if unanswered. A yes covers supersets, but no
+   * subset, which might lack the one honest keeper.
+   */
   public Optional<Boolean> toKeepers(Set<Partner> keepers) {
     return answers.reversed().stream()
         .filter(
@@ -201,8 +216,8 @@ public record PartnerSets(List<Answer> answers) {
   }
 
   /**
-   * The operator could put this partner's name beside invented keys, or forge a run without its
-   * keeper.
+   * Whether a run provably trains a model with this partner: all keys are known, and its own or
+   * trusted keepers take part. The name alone is no proof, because the operator could forge a run.
    */
   public boolean isOwn(TrainingPlan run, String partner) {
     return run.hasLayers()

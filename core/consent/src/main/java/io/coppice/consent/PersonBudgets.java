@@ -29,14 +29,14 @@ final class PersonBudgets {
 
   private final String key;
 
-  /** Digests of definitions. */
+  /** The digests of the runs that were charged per person. */
   private final List<String> runs = new ArrayList<>();
 
   /** By the hash of a person: positions in {@link #runs}. */
   private final Map<String, BitSet> people = new LinkedHashMap<>();
 
   /**
-   * @param lines from {@link #text}; none for a partner without a past
+   * @param lines from {@link #text}; none for a new partner
    * @throws IllegalArgumentException with the first damaged line as its message
    */
   PersonBudgets(List<String> lines) {
@@ -76,7 +76,7 @@ final class PersonBudgets {
     }
     int own = runs.indexOf(digest);
     double[] costs = runs.stream().mapToDouble(key -> budget.muSquared(key::equals)).toArray();
-    // Statistics count only those who can also afford the training.
+    // A statistics run admits only people whose budget also covers the training after it.
     double wanted = costs[own] + run.algorithm().muSquaredOfTraining(run);
     double left = limit.muSquared() - budget.muSquared(key -> !runs.contains(key)) - wanted;
     Set<Long> admitted = new HashSet<>();

@@ -36,7 +36,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
    * Notes a run's preprocessing as agreed or as a question. The first one that matches the schema
    * needs no question.
    *
-   * @param statistics the verified run that it follows from
+   * @param statistics the verified statistics run from which the preprocessing is derived
    * @throws DataFormatException if the first one names a column that the schema lacks
    */
   PreprocessingConsent consider(
@@ -61,14 +61,15 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
       return with(run, Answer.FIRST, opened, Optional.of(origin(statistics.get())));
     }
     boolean isFirst = isFirstOpen() && schema.differences(spec, false).isEmpty();
-    // Noise protects people however a run scales the columns that the schema allows.
+    // Differential privacy protects people however a run scales the columns that the schema allows.
     boolean isCovered =
         run.hasDifferentialPrivacy()
             && isIntact()
             && !addsClasses(spec)
             && schema.differences(spec, false).isEmpty();
     if (isFirst || isCovered) {
-      // Titles come first. Otherwise a wrong one would let the operator try out classes forever.
+      // Check the column names first. Otherwise the operator could probe for classes again and
+      // again, with runs that fail on a wrong column.
       schema.checkTitles(spec);
       if (differences.isEmpty() || run.hasDifferentialPrivacy()) {
         return with(
@@ -82,8 +83,9 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Whether statistics may spare the question about a run: the very first one, or one after a yes
-   * to them. Only once, because a partner who helps the operator can steer their sums.
+   * Whether consent to a statistics run covers a preprocessing derived from it. That needs an
+   * explicit yes, except before the first training. It holds only once, because a colluding partner
+   * could steer the statistics.
    */
   boolean mayFollow(TrainingPlan run, TrainingPlan statistics) {
     Answer answer =
@@ -103,8 +105,8 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Before a training without noise, repeated histograms need a new consent, so each run has its
-   * own.
+   * Identifies the consent to a statistics run. Before a training without differential privacy,
+   * each repetition needs its own.
    */
   private static String origin(TrainingPlan statistics) {
     return statistics.preparesNoiselessTraining() ? statistics.digest() : id(statistics);
@@ -120,8 +122,8 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Like {@link #needsYes}, but also if only noise covers the preprocessing. A yes to histograms
-   * also covers their training.
+   * Like {@link #needsYes}, but also if the preprocessing is allowed only with differential
+   * privacy. A yes to histograms also covers their training.
    */
   public boolean needsYesWithoutNoise(TrainingPlan run) {
     return needsYes(run) || answer(run).equals(Optional.of(Answer.ONLY_WITH_NOISE));
@@ -152,7 +154,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
         .toList();
   }
 
-  /** A no to a run without differential privacy does not end a series with differential privacy. */
+  /**
+   * Stores the owner's answer. A no keeps an earlier agreement, so that declining a run without
+   * differential privacy does not stop those with it.
+   */
   PreprocessingConsent withAnswer(TrainingPlan run, boolean agrees) {
     Optional<String> derivedFrom = find(run).flatMap(Agreement::derivedFrom);
     if (agrees) { // a fresh yes counts in full, also after a recovered answer
@@ -173,7 +178,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
         : this;
   }
 
-  /** What the owner has said in person, by id. */
+  /** The owner's explicit answers, by the preprocessing's id. */
   Map<String, Answer> answered() {
     Map<String, Answer> said = new TreeMap<>();
     entries.forEach((id, entry) -> said.put(id, entry.answer()));
@@ -258,8 +263,8 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Whether a table's label gets a class that no agreed run had. Only definitions count, because
-   * the operator sees who asks.
+   * Whether a table's label gets a class that no agreed run had. It ignores the data, because the
+   * operator sees which partners wait for an answer.
    */
   private boolean addsClasses(DataSpec spec) {
     List<String> known =

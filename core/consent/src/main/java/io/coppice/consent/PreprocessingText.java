@@ -13,7 +13,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Words a preprocessing or a schema for its owner. No decision depends on these lines. */
+/** Describes a preprocessing or a schema for its owner. No decision depends on these lines. */
 final class PreprocessingText {
 
   private static final int WIDTH = 100;

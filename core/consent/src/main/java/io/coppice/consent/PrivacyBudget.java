@@ -20,8 +20,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * What all runs with differential privacy together have revealed about one record of an agent. The
- * agent counts that itself, and believes nobody. Immutable.
+ * The privacy loss of all runs with differential privacy, for one record of an agent. It is
+ * measured as mu squared of Gaussian differential privacy, which adds up over rounds. The agent
+ * keeps this account itself, so that it need not trust the operator. Immutable.
  */
 /*
  *  A line has the rounds of a run that are spent, or those that are still reserved. Spent rounds
@@ -41,7 +42,10 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
   /** Marks a run that counts only for the people whom {@link PersonBudgets} admits. */
   private static final String PER_PERSON = "per-person";
 
-  /** Marks histograms that are given outside the budget. The number of their cohort follows. */
+  /**
+   * Marks histograms that are not charged to the budget. The number of their set of samples
+   * follows.
+   */
   private static final String FREE = "free-for-cohort-";
 
   /** Sums of floating-point numbers may exceed a limit that they exactly reach. */
@@ -106,10 +110,11 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
   record Rounds(double muSquared, long count) {}
 
   /**
-   * Reserves a whole run, so that it cannot get stuck half-way.
+   * Reserves the budget for all rounds of a run, so that it cannot get stuck half-way.
    *
    * @param ended ids of runs that give back the rounds that they have not used
-   * @param isPerPerson whether people have lasting identifiers. A run that has begun stays as it is
+   * @param isPerPerson whether people have identifiers that are stable across exports. A run that
+   *     has begun stays as it is
    */
   PrivacyBudget reserve(TrainingPlan run, Set<String> ended, boolean isPerPerson) {
     Map<Key, Rounds> changed = new LinkedHashMap<>(releasing(ended::contains).lines);
@@ -122,12 +127,15 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
     return new PrivacyBudget(changed);
   }
 
-  /** Notes that a run may count a cohort at no cost. */
+  /** Notes that a run may collect histograms of a set of samples without being charged. */
   PrivacyBudget reserveFree(TrainingPlan run, int cohort) {
     return withCostlessLine(new Key(run, FREE + cohort));
   }
 
-  /** Notes the keepers' keys of a free run. With other keys, it would get fresh noise. */
+  /**
+   * Notes the keepers' keys of an uncharged run. A repetition with other keys would get fresh
+   * noise, which could be averaged away.
+   */
   PrivacyBudget spendFree(TrainingPlan run, Map<String, KeeperKeys> keepers) {
     return withCostlessLine(key(run, keepers));
   }
@@ -143,7 +151,7 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
         .anyMatch(key -> key.isFree() && key.definition.equals(run.digest()));
   }
 
-  /** The ids of the runs that have counted a cohort at no cost, or are about to. */
+  /** The ids of the runs with uncharged histograms of this set of samples, sent or reserved. */
   List<String> freeRuns(int cohort) {
     return lines.keySet().stream()
         .filter(key -> key.keepers.equals(FREE + cohort))
@@ -151,7 +159,7 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
         .toList();
   }
 
-  /** Counts a round and all before it. */
+  /** Charges a round, and all earlier rounds of its run. */
   PrivacyBudget spend(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
     Key own = key(run, keepers);
     double muSquared = GaussianAccountant.muSquaredPerRound(run);
@@ -165,7 +173,10 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
     return new PrivacyBudget(changed);
   }
 
-  /** Whether a round is counted already, and is not just sent again after a restart. */
+  /**
+   * Whether sending this round would release it a second time. Resending the last round to the same
+   * keepers, as after a restart, does not.
+   */
   boolean wouldRepeat(TrainingPlan run, Map<String, KeeperKeys> keepers, int round) {
     long next = spentRounds(run);
     return round < next && (round < next - 1 || !spent(run).getLast().equals(key(run, keepers)));
@@ -201,7 +212,7 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
     return lines.containsKey(new Key(run, PER_PERSON));
   }
 
-  /** What the runs with some definitions have spent and reserved, by their digests. */
+  /** The spent and reserved privacy loss of the runs whose digests match. */
   double muSquared(Predicate<String> definitions) {
     return lines.entrySet().stream()
         .filter(line -> definitions.test(line.getKey().definition))
@@ -210,9 +221,10 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
   }
 
   /**
-   * What counts against the limit of every person.
+   * The privacy loss that counts against every person, including new ones.
    *
-   * @param isPerPerson whether new people are known to be new
+   * @param isPerPerson whether people have stable identifiers, so that runs charged per person are
+   *     left out
    */
   double common(boolean isPerPerson) {
     return muSquared(
@@ -224,7 +236,7 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
                             key.definition.equals(definition) && key.keepers.equals(PER_PERSON)));
   }
 
-  /** Whether a run has become no dearer since an earlier state. */
+  /** Whether a run's privacy cost has not grown since an earlier state. */
   boolean isWithin(PrivacyBudget before, TrainingPlan run) {
     Predicate<String> own = run.digest()::equals;
     return muSquared(own) <= before.muSquared(own) * TOLERANCE;

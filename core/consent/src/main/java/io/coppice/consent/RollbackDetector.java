@@ -39,14 +39,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices a log that was rolled back, as after a restored backup. A file has the newest seal of
- * each run, and a run is <em>lost</em> while the ledger lacks that seal.
+ * Detects that the Kafka log was rolled back, as after a restored backup. A local file has each
+ * run's newest <em>seal</em>, the digest that commits to its history. A run is <em>lost</em> while
+ * the log lacks that seal.
  */
 public final class RollbackDetector implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(RollbackDetector.class);
 
-  /** Brokers announce no news, so their offsets are compared this often. */
+  /** How often offsets are polled without a relay, which would announce changes. */
   private static final Duration BROKERS_CHECKED = Duration.ofSeconds(5);
 
   private static final String FILE = "runs.txt";
@@ -64,22 +65,27 @@ public final class RollbackDetector implements AutoCloseable {
   private final PeriodicTasks tasks;
   private final Notifier say;
 
-  /** By run. Before the first round, the digest of the definition takes the seal's place. */
+  /**
+   * The newest seal by run id. Before the first round, it is the digest of the run's definition.
+   */
   private final Map<String, String> seals = new TreeMap<>();
 
   private final Set<String> lost = new TreeSet<>();
 
-  /** Runs whose ledger has led to the known seal, so that the next one may replace it. */
+  /** Runs whose stored seal was found in the log, so that later seals may replace it. */
   private final Set<String> growing = new HashSet<>();
 
-  /** The least offsets that the log must have for some times. */
+  /** The offsets seen earlier, by timestamp and partition. Lower ones prove a rollback. */
   private Map<Long, Map<Place, Long>> offsets = Map.of();
 
   private long newestTime;
   private LogReader reader;
   private boolean isCompared;
 
-  /** While this stays the same, the relay would repeat its answers. */
+  /**
+   * The relay's change counter and the known partners at the last check, to avoid needless
+   * requests.
+   */
   private List<?> lookedAt = List.of();
 
   /**
@@ -183,14 +189,18 @@ public final class RollbackDetector implements AutoCloseable {
     List<LogReader.Entry> entries = reader.poll(LOOK);
     entries.forEach(this::take);
     if (isCompared && !entries.isEmpty()) {
-      // The log may be rolled back before the next look. Whole seconds keep the requests few.
+      // Record these offsets now, in case of a rollback before the next check. Rounding to seconds
+      // saves requests.
       var least = offsets.computeIfAbsent((newestTime / 1000 + 1) * 1000, _ -> new HashMap<>());
       entries.forEach(entry -> least.merge(Place.of(entry), entry.offset() + 1, Math::max));
       save();
     }
   }
 
-  /** The offset of a time never falls. That exposes a log that has grown past its old end, too. */
+  /**
+   * Whether an offset has fallen. It also looks up offsets by timestamp, to catch a restored log
+   * that has already grown past its old end.
+   */
   private boolean wasRolledBack() {
     List<Place> places = new ArrayList<>();
     for (Topic topic : FOLLOWED) {

@@ -15,9 +15,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The owner's consent to single runs. Without noise, it covers a run's whole {@link Recipe}, and
- * one start from fresh weights. With noise, a run needs an answer for unverified weights or {@link
- * TimingRisks}, and another one if it exceeds the budget. Immutable.
+ * The owner's consent to single runs. Without differential privacy ("noise"), it covers a run's
+ * whole {@link Recipe}, and one training from scratch. With it, a run needs an answer for
+ * unverified weights or {@link TimingRisks}, and another one if it exceeds the privacy budget.
+ * Immutable.
  *
  * @param entries by the digest of the definition, oldest first. The agent adds those that need an
  *     answer, so that a terminal can answer for a service without reading the data
@@ -27,8 +28,8 @@ public record RunConsent(Map<String, Entry> entries) {
   static final RunConsent EMPTY = new RunConsent(Map.of());
 
   /**
-   * Follows the digest in the key of the first answer about a run with noise, which is about its
-   * network or its histograms.
+   * The key suffix for the answer about a run's network or histograms. The plain digest is then
+   * left for the answer about its privacy budget.
    */
   private static final String FIRST = "-network";
 
@@ -45,12 +46,15 @@ public record RunConsent(Map<String, Entry> entries) {
     SETTINGS,
     /** It starts from weights that only the operator vouches for. */
     WEIGHTS,
-    /** An earlier run has started from fresh weights, too. Such first rounds reveal the most. */
+    /**
+     * It trains from scratch, and is not the first run. Early rounds reveal the most about the
+     * data.
+     */
     FRESH_START,
     /** It follows other runs closely, on the same data. */
     BURST,
 
-    /** Its histograms count the same cohort again, so that their noise could be averaged. */
+    /** It repeats histograms of the same samples, so that their noise could be averaged away. */
     RECOUNT,
 
     /** It has differential privacy, but the owner's limit does not allow it. */
@@ -115,7 +119,7 @@ public record RunConsent(Map<String, Entry> entries) {
     boolean counts(Concern concern, Terms terms) {
       return switch (concern) {
         case NO_NOISE -> terms.requiresNoise();
-        case RECOUNT -> !terms.requiresNoise(); // otherwise the budget pays
+        case RECOUNT -> !terms.requiresNoise(); // otherwise the privacy budget is charged
         case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
         case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
         case BUDGET ->
@@ -129,7 +133,7 @@ public record RunConsent(Map<String, Entry> entries) {
     }
   }
 
-  /** Notes a run without noise as allowed, or as a question. */
+  /** Notes a run without differential privacy as allowed, or as a question. */
   RunConsent consider(TrainingPlan run, RunFacts.Data facts, Terms terms) {
     Answer before = answer(run).orElse(Answer.OPEN);
     if (before != Answer.OPEN && !(before == Answer.USUAL && terms.requiresNoise())) {
@@ -142,7 +146,8 @@ public record RunConsent(Map<String, Entry> entries) {
             .toList();
     Map<String, String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
-    // A yes to statistics is a yes to one training after them, unless a no to their cost followed.
+    // Consent to statistics covers one training after them, unless the owner then declined their
+    // privacy cost.
     boolean isAnnounced =
         Kind.of(run) == Kind.FRESH
             && !allowed.isEmpty()
@@ -183,7 +188,7 @@ public record RunConsent(Map<String, Entry> entries) {
     }
     List<String> series = facts.start().operatorSeries();
     if (!series.isEmpty() && allowed.stream().noneMatch(earlier -> series.contains(earlier.run))) {
-      concerns.add(Concern.WEIGHTS); // only others have agreed to them
+      concerns.add(Concern.WEIGHTS); // only other partners have accepted the first weights
     }
     long recent =
         allowed.stream()
@@ -197,7 +202,8 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * Notes the question about the network of a run with noise, or drops one that no longer applies.
+   * Notes the question about the network of a run with differential privacy, or drops one that no
+   * longer applies.
    *
    * @param isChecked false if only an earlier answer counts
    */
@@ -223,8 +229,8 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * Notes the question about histograms before a training without noise, or drops one that no
-   * longer applies.
+   * Notes the question about histograms before a training without differential privacy, or drops
+   * one that no longer applies.
    *
    * @param concerns empty if they need no question
    */
@@ -247,7 +253,7 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * Notes that a run with noise needs a higher limit.
+   * Notes that a run needs a higher limit for epsilon.
    *
    * @param limit an epsilon as text
    */
@@ -299,7 +305,10 @@ public record RunConsent(Map<String, Entry> entries) {
     return entry(run).flatMap(Entry::neededLimit);
   }
 
-  /** Whether the owner has said yes to this very run. With noise, a yes covers only training. */
+  /**
+   * Whether the owner has explicitly accepted this run, including its initial weights. With
+   * differential privacy, a yes covers only training, so this is false.
+   */
   public boolean isApproved(TrainingPlan run) {
     return !run.hasDifferentialPrivacy() && answer(run).equals(Optional.of(Answer.YES));
   }
@@ -315,13 +324,12 @@ public record RunConsent(Map<String, Entry> entries) {
   RunConsent withAnswer(TrainingPlan run, boolean agrees) {
     return entry(run)
         .filter(entry -> !entry.isAllowed()) // another terminal was faster
-        .filter(
-            entry -> !agrees || !entry.concerns.contains(Concern.BUDGET)) // it takes a new limit
+        .filter(entry -> !agrees || !entry.concerns.contains(Concern.BUDGET)) // needs a new limit
         .map(entry -> with(key(run), entry.with(agrees ? Answer.YES : Answer.NO)))
         .orElse(this);
   }
 
-  /** What the owner has said in person, by digest. */
+  /** The owner's explicit answers, by the run's digest. */
   Map<String, Answer> answered() {
     return entries.entrySet().stream()
         .filter(
@@ -353,7 +361,7 @@ public record RunConsent(Map<String, Entry> entries) {
     return Optional.ofNullable(entries.get(run.digest() + FIRST));
   }
 
-  /** The question about network or histograms comes before that about the budget. */
+  /** The key of a run's current question. Network or histograms come before the privacy budget. */
   private String key(TrainingPlan run) {
     return firstAnswer(run)
         .filter(entry -> !entry.isAllowed() || !entries.containsKey(run.digest()))

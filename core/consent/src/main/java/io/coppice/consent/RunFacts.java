@@ -22,7 +22,7 @@ public sealed interface RunFacts {
    * @param earlier the run that this one continues; empty if there is none, or the log lacks it
    * @param linkFault why the initial weights are not known to follow from that run
    * @param operatorSeries ids of the earlier runs, if the operator chose the first one's weights
-   * @param ancestry of a run with noise, for which the other facts are not gathered
+   * @param ancestry of a run with differential privacy, for which the other facts are not gathered
    */
   record Start(
       Optional<TrainingPlan> earlier,
@@ -39,7 +39,7 @@ public sealed interface RunFacts {
     }
   }
 
-  /** Where the verified links from a run to earlier ones end. */
+  /** Where a run's initial weights lead when they are traced back through verified earlier runs. */
   enum Ancestry {
     /** At weights that the operator may have crafted. */
     UNVERIFIED,
@@ -55,7 +55,8 @@ public sealed interface RunFacts {
    * @param schema of its data; empty if the owner's own code turns them into inputs
    * @param statistics the verified run from which this run's preprocessing follows
    * @param endedRuns ids of runs that no longer need the budget that they have reserved
-   * @param hasNewPeople whether enough people have come whom no run without noise has used
+   * @param hasNewPeople whether enough people have come whom no run without differential privacy
+   *     has used
    * @param cohort see {@link PartnerData#cohort}
    * @param today by the partner's own clock
    */
@@ -69,15 +70,17 @@ public sealed interface RunFacts {
       LocalDate today)
       implements RunFacts {}
 
-  /** An agent has found so many people for a private run without noise. */
+  /**
+   * An agent checks that it has enough people for secure aggregation without differential privacy.
+   */
   record Cohort(int people) implements RunFacts {}
 
-  /** An agent sends an update, blinded with the keys of these keepers. */
+  /** An agent sends an update, masked for secure aggregation with the keys of these keepers. */
   record Update(int round, Map<String, KeeperKeys> keepers) implements RunFacts {}
 
   /** A keeper finds an unfinished run in the log, although it may have seen its end. */
   record Resume(boolean hasSeenEnd) implements RunFacts {}
 
-  /** A keeper unblinds the sum of these partners. */
+  /** A keeper helps to reveal the securely aggregated sum of these partners' updates. */
   record Sum(Set<Partner> partners) implements RunFacts {}
 }

@@ -13,12 +13,11 @@ import java.util.Optional;
 /** Reads a partner's data by its {@link AgreedSchema}, and keeps that in its directory. */
 public record SchemaStore(PartnerHome home) {
 
-  /** The code of the note on data whose guesses could not be stored. */
+  /** The code of the warning that the inferred schema could not be stored. */
   static final String UNSAVED = "schema-not-stored";
 
   /**
-   * Reads the data of an owner whose options stand for its consent. The first reading fixes the
-   * schema.
+   * Reads the data of a service whose consent is fixed by options. The first read fixes the schema.
    *
    * @throws DataFormatException if the data have mistakes, or do not fit that schema
    */
@@ -27,8 +26,8 @@ public record SchemaStore(PartnerHome home) {
   }
 
   /**
-   * For an owner who is asked. Until its consent, each reading guesses again; until its first
-   * training, it is shown new columns.
+   * Reads the data of an interactive owner. Until it consents, the schema is inferred each time.
+   * After its first training, new columns need further consent.
    */
   Dataset readAsked(Path path) {
     return read(
@@ -45,7 +44,7 @@ public record SchemaStore(PartnerHome home) {
     }
     List<String> added = found.get().added();
     if (!added.equals(before.map(AgreedSchema::added).orElse(List.of()))) {
-      data = Datasets.openAs(path, found); // so that the columns know it
+      data = Datasets.openAs(path, found); // read again, with the new columns marked
     }
     data = data.noting(before.flatMap(found.get()::shrinkageSince).stream().toList());
     if (!found.equals(before)) {
@@ -63,7 +62,8 @@ public record SchemaStore(PartnerHome home) {
   }
 
   /**
-   * A full disk must not keep erased rows or hidden columns in use, so a failure is only a note.
+   * Stores the schema. A failure is only a warning, because a full disk must not keep erased rows
+   * or hidden columns in use.
    */
   private List<Diagnostic> store(AgreedSchema schema) {
     try {

@@ -18,7 +18,7 @@ final class SplitStore {
   /**
    * The rule for a run. It is on the disk before the run can use it.
    *
-   * @param table as it was read
+   * @param table before preprocessing
    * @throws DataFormatException if the file is damaged
    */
   static ValidationSplit ruleFor(TrainingPlan run, PartnerHome home, Dataset table) {
@@ -29,7 +29,7 @@ final class SplitStore {
             "validation may use rows that earlier runs have trained on");
     ValidationSplit rule = stored.orElseGet(() -> ValidationSplit.of(secret(home), table));
     if (!run.hasDifferentialPrivacy()) {
-      // A stored rule may have held rows out by their hash, so it keeps to that.
+      // Only a new rule may split by time, because a stored one may already have split by hash.
       rule = rule.fittedTo(table, stored.isEmpty());
     }
     if (!stored.equals(Optional.of(rule))) {
@@ -38,7 +38,10 @@ final class SplitStore {
     return run.hasDifferentialPrivacy() ? rule.withDefaultShare() : rule;
   }
 
-  /** It follows from the partner's key, so a lost file leaves most rows where they were. */
+  /**
+   * The split's secret. It is derived from the partner's key, so that a lost file changes the split
+   * little.
+   */
   private static long secret(PartnerHome home) {
     return ContentDigest.ofValues("HeldOut", ByteBuffer.wrap(home.key().getPrivate().getEncoded()))
         .getLong();

@@ -11,14 +11,15 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What an owner has decided for all runs: on the first day, or with the options of a service.
+ * What an owner has decided for all runs: at the first start, or with the options of a service.
  *
  * @param allowsOpenRuns whether everybody may read single updates
- * @param trustsRecipes whether the operator may choose the settings of runs without noise, and
- *     start any number of them
+ * @param trustsRecipes whether the operator may choose the settings of runs without differential
+ *     privacy, and start any number of them
  * @param definition the first digits of the digest of the only allowed run; empty for any
- * @param samples that an agent must have, and use in a round, in a private run without noise
- * @param limit empty until the owner has answered
+ * @param samples that an agent must have, and use in a round, for secure aggregation without
+ *     differential privacy
+ * @param limit of the privacy budget; empty until the owner has answered
  * @param countingRuns ids of the only runs that may repeat histograms outside the budget; empty if
  *     any may
  */
@@ -32,7 +33,7 @@ public record Terms(
     Optional<PrivacyBudget.Limit> limit,
     Optional<List<String>> countingRuns) {
 
-  /** Takes part in every run: for a trial, in which one person is everybody. */
+  /** Accepts every run. For demos, in which one user plays all partners. */
   public static final Terms TRIAL =
       new Terms(new Anybody(), true, Weights.ANY, true, Optional.of(PrivacyBudget.Limit.NONE));
 
@@ -45,7 +46,7 @@ public record Terms(
   /**
    * The fixed answer of an owner who cannot be asked: exactly these partners.
    *
-   * @param quorum the fewest partners in a sum without noise
+   * @param quorum the fewest partners in a sum without differential privacy
    * @param keepers partners that must run a keeper
    */
   public record Listed(Set<Partner> partners, int quorum, List<String> keepers) implements Peers {
@@ -64,7 +65,10 @@ public record Terms(
   /** The operator chooses the partners. */
   public record Anybody() implements Peers {}
 
-  /** Which weights a private run without noise may start from. Crafted ones can expose samples. */
+  /**
+   * Which weights a run without differential privacy may start from. Crafted ones can expose
+   * samples.
+   */
   public enum Weights {
     /** Weights from a seed, a known pretrained network, or a verified run of known partners. */
     VERIFIED,

@@ -13,26 +13,32 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
- * Finds settings with which an agent's response time could show one person. Noise hides values, but
- * not time: subnormal floats are slow, and a large network multiplies the delay. Only the
- * definition counts, because the operator sees who objects.
+ * Finds settings that open a timing side channel, which differential privacy does not cover. A run
+ * could turn one person's values into subnormal floats, which are slow, and a large network
+ * multiplies the delay. The checks ignore the data, because the operator sees who objects.
  */
 final class TimingRisks {
 
   private static final Set<String> NETWORKS_FOR_ROWS = Set.of("logistic", "shallow", "tabular");
   private static final Set<String> OTHER_NETWORKS = Set.of("mlp", "lenet5", "tiny");
 
-  /** Far above the subnormal floats, and below the rounding error of a centred column's mean. */
+  /**
+   * The smallest usual non-zero input: far above the subnormal floats, but below the rounding error
+   * of a centred column's mean.
+   */
   private static final double MIN_INPUT = 1e-22;
 
-  /** A float32 cannot resolve one deviation at so many deviations from zero. */
+  /**
+   * The largest usual standardised input. Beyond it, float32 cannot resolve one standard deviation.
+   */
   private static final double MAX_INPUT = 1e7;
 
   private static final double MAX_FACTOR = 1e15;
 
   /**
-   * Noise keeps weights at about the server's step size, however long they decay. The bound ignores
-   * the decay, because a bias that starts at zero gets that size without any.
+   * A lower server learning rate risks subnormal values, because privacy noise keeps weights at
+   * about the size of one step. That holds with or without weight decay, since biases start at
+   * zero.
    */
   private static final double MIN_SERVER_RATE = 1e-7;
 

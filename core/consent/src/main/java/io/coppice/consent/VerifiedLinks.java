@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Remembers which runs start from a model of an earlier run, as that run's keepers have signed it.
- * One check can download all updates of the earlier run. Thread-safe.
+ * Caches the proofs ("links") that a run starts from a signed model of an earlier run, because one
+ * check can download all updates of that run. Thread-safe.
  */
 public final class VerifiedLinks {
 
@@ -35,7 +35,7 @@ public final class VerifiedLinks {
   private final Map<String, Verdict> verdicts = new HashMap<>();
 
   /**
-   * @param home keeps the links that hold over a restart
+   * @param home stores the verified links, so that they survive a restart
    */
   VerifiedLinks(Optional<PartnerHome> home) {
     this.home = home;
