@@ -10,8 +10,9 @@ import java.time.Duration;
 import java.time.Instant;
 
 /**
- * Renews an export at the start and once a day. A run never triggers it, because the operator could
- * then load the partner's systems, and time them.
+ * Refreshes the partner's {@link Export} at start-up and once a day. A run never triggers it,
+ * because the operator could then put load on the partner's systems, and measure their response
+ * time.
  */
 final class DailyExport {
 
@@ -30,9 +31,7 @@ final class DailyExport {
     this.say = say;
   }
 
-  /**
-   * Renews the export if that is due, and lets the data follow it. Returns whether they changed.
-   */
+  /** Renews the export if that is due, and reloads the data. Returns whether they changed. */
   boolean renewIfDue(LocalDataSource data) throws InterruptedException {
     if (Instant.now().isBefore(due) && modified == export.file().toFile().lastModified()) {
       return false;

@@ -25,6 +25,6 @@ public interface Export {
 
   Path file();
 
-  /** Replaces the file at once, or says why it cannot. It may delete an outdated file. */
+  /** Replaces the file atomically, or says why it cannot. It may delete an outdated file. */
   Outcome renew(Consumer<Diagnostic> say) throws InterruptedException;
 }

@@ -104,7 +104,7 @@ record LocalSetup(
     if (ownsProcess()) {
       device.warmUp(forImages);
     } else {
-      WarmUp.ahead(forImages); // other networks of the program must keep their kernels
+      WarmUp.ahead(forImages); // keeps the kernels of the host program's other networks
     }
   }
 }

@@ -88,16 +88,18 @@ public final class PartnerNode implements AutoCloseable {
   /** Empty if the partner has a trainer instead. */
   private final Optional<OwnFiles> files;
 
-  /** Whether the log was compared with the seals that this partner remembers. */
+  /**
+   * Whether the first check for a rolled-back log is done, so that agent and keeper have started.
+   */
   private volatile boolean isCompared;
 
-  /** As of the last look at the owner's answers. */
+  /** Whether the owner has withdrawn consent, as of the last poll. */
   private volatile boolean isWithdrawn;
 
   /** Null until the partner takes part. */
   private volatile @Nullable RollbackDetector detector;
 
-  /** Why the relay no longer takes this partner; null while it does. */
+  /** The relay's refusal after the operator has revoked the invitation; null until then. */
   private volatile @Nullable RelayException dismissal;
 
   /**
@@ -216,8 +218,9 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Whether the operator may choose weights and settings without a question. Without noise,
-     * crafted ones can make a sum show whole rows. It is remembered. Default: no.
+     * Whether the operator may choose weights and settings without a question. Without differential
+     * privacy, crafted ones can make the summed updates reveal whole rows. It is remembered.
+     * Default: no.
      */
     public Builder trustOperator(boolean isTrusted) {
       trustsOperator = Optional.of(isTrusted);
@@ -244,8 +247,9 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Asks the open questions, and takes part in nothing. A partner that runs in the same directory
-     * finds the answers there. Otherwise it waits and fails like {@link #start}.
+     * Asks the owner the open questions, without joining any run. If a partner is running in the
+     * same directory, it picks up the answers. If none is, this method waits and fails like {@link
+     * #start}.
      *
      * @return whether a run or a newcomer needed an answer
      */
@@ -353,7 +357,7 @@ public final class PartnerNode implements AutoCloseable {
    *
    * @param invitation the file from the operator
    * @param directory keeps key, answers and models; it is created, and closed to other users
-   * @throws UserError if the file is no invitation
+   * @throws UserError if the file is not an invitation
    */
   public static Builder builder(Path invitation, Path directory) {
     return new Builder(Invitation.read(invitation), directory);
@@ -424,7 +428,7 @@ public final class PartnerNode implements AutoCloseable {
       Answers newest = answers();
       Set<String> found = Set.copyOf(agent.runs());
       Set<String> stillOpen = openRuns();
-      // A run that ends early gives back a part of the budget.
+      // A run that ends early gives back a part of the privacy budget.
       boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
       open = stillOpen;
       if (!newest.equals(answers) || mayHaveBudget) {
@@ -509,7 +513,7 @@ public final class PartnerNode implements AutoCloseable {
 
     private @Nullable QuestionCauses askedAbout;
 
-    /** The relay's partners, and the count of news when it listed them. */
+    /** Caches the relay's list of partners until {@link RelayTransport#news} moves on. */
     private List<String> invited = List.of();
 
     private long invitedAt = -1;

@@ -9,8 +9,8 @@ import java.util.Optional;
 public sealed interface Question {
 
   /**
-   * Do the other partners read out the same words by phone? Otherwise the operator could invent
-   * them.
+   * Do the other partners confirm their key fingerprints by phone? Without this check, the operator
+   * could impersonate them.
    *
    * @param former partners who have left, and whose models later runs may continue
    */
@@ -24,11 +24,14 @@ public sealed interface Question {
   }
 
   /**
-   * On the first day: does the owner take part in the private runs of these partners? Without a
-   * trainer, a yes also covers validation sums, and the default recipe of runs on tables.
+   * At the first start: does the owner train with these partners, under secure aggregation? Without
+   * a {@code Trainer}, a yes also covers summed validation metrics, and the default settings for
+   * tables.
    *
-   * @param limit the epsilon of all runs together; 0 if the first run with noise will ask for one
-   * @param trustsOperator whether runs without noise may have any settings and weights
+   * @param limit the epsilon of all runs together; 0 if the first run with differential privacy
+   *     will ask for one
+   * @param trustsOperator whether runs without differential privacy may have any settings and
+   *     weights
    * @param hasTrainer whether the owner's own code reads the data
    */
   record Participation(
@@ -43,25 +46,26 @@ public sealed interface Question {
   record Renewal() implements Question {}
 
   /**
-   * For the owner of a table, on the first day: do runs need differential privacy? Yes is the safe
-   * answer. After a no, readers of the log may rebuild rows.
+   * For the owner of a table, at the first start: do runs need differential privacy? Yes is the
+   * safe answer. After a no, readers of the log may rebuild rows.
    */
   record Noise() implements Question {}
 
   /**
    * Does the owner confirm {@code people: none} in its data.yaml, which it may have copied from
-   * somebody else? Sums without noise may then show single machines.
+   * somebody else? Runs without differential privacy may then reveal the data of single machines.
    */
   record NoPeople() implements Question {}
 
   /**
-   * For the owner of a trainer, on the first day: may the operator bring the initial weights, and
-   * choose the settings? Without noise, crafted ones can make a sum show samples.
+   * For the owner of a trainer, at the first start: may the operator bring the initial weights, and
+   * choose the settings? Without differential privacy, crafted ones can make the summed updates
+   * reveal samples.
    */
   record OperatorWeights() implements Question {}
 
   /**
-   * Does the owner take part in this run, which has no noise?
+   * Does the owner take part in this run, which has no differential privacy?
    *
    * @param isStatistics whether it has only the noisy histograms before such a run. A yes then also
    *     covers one training with the default settings
@@ -78,8 +82,8 @@ public sealed interface Question {
       implements Question {}
 
   /**
-   * Does the owner train the network of this run with noise? A crafted one could be slow for one
-   * person, and noise does not hide the response time.
+   * Does the owner train this run's unusual or unverified network? A crafted one could be slow on
+   * one person's data, and differential privacy does not hide the response time.
    *
    * @param hasUnverifiedWeights whether the operator may have chosen the initial weights
    * @param settings the keys of those with unusual values, such as {@code model.network}
@@ -88,7 +92,7 @@ public sealed interface Question {
       implements Question {}
 
   /**
-   * Does the owner raise its limit for epsilon, so that a run with noise fits into the budget?
+   * Does the owner raise its limit for epsilon, so that this run fits into the privacy budget?
    *
    * @param limit for all runs together; 0 if the owner has allowed none so far
    * @param needed the new limit
@@ -110,7 +114,10 @@ public sealed interface Question {
       List<String> returning)
       implements Question {}
 
-  /** Does the owner rely on the keepers of other partners? Together they can read its updates. */
+  /**
+   * Does the owner, who runs no keeper in this run, trust those of other partners? Keepers hold the
+   * secrets of secure aggregation, so all of them together could read its updates.
+   */
   record Keepers(String run, List<String> keepers) implements Question {}
 
   /**

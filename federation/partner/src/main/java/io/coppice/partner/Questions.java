@@ -51,7 +51,8 @@ final class Questions {
       "You stay out of these runs. To be asked again, run 'coppice join' once more.";
 
   /**
-   * The words of a key are deliberately slow to compute, so all partners of a program share them.
+   * Caches the fingerprints of keys for the whole process, because they are deliberately slow to
+   * compute.
    */
   private static final Map<Partner, String> KEY_WORDS = new ConcurrentHashMap<>();
 
@@ -64,7 +65,10 @@ final class Questions {
   /** The subjects of all questions so far. A "no" counts until the next start. */
   private final Set<List<?>> asked = new HashSet<>();
 
-  /** Only the next start asks again, so that no run can make an owner reconsider. */
+  /**
+   * Whether consent was withdrawn at start-up. Only then is the owner asked to renew it, so that no
+   * run can press an owner who has just withdrawn.
+   */
   private final boolean wasWithdrawn;
 
   Questions(PartnerHome home, EventLog log, Approver approver, Consumer<String> say) {
@@ -112,7 +116,8 @@ final class Questions {
             "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
       }
       Terms terms = consent.state().terms();
-      boolean trusts = hasTrainer || terms.trustsRecipes(); // a trainer cannot do without
+      // A trainer needs the operator's weights.
+      boolean trusts = hasTrainer || terms.trustsRecipes();
       if (!isYes(
           new Question.Participation(
               names(partners), limit(), terms.requiresNoise(), trusts, hasTrainer))) {
@@ -185,14 +190,14 @@ final class Questions {
         askPartners(run.partners());
       }
     }
-    // A newcomer calls before its first run, so the others need its words now.
+    // A new partner phones the others before its first run, so they need its key's fingerprint now.
     joined(invited(), DefinitionRules.MIN_PARTNERS)
         .filter(all -> !areKnown(all))
         .ifPresent(this::askPartners);
     return asked.size() > before;
   }
 
-  /** One answer may lead to the next question. */
+  /** Asks all questions that block a step of a run. One answer may lead to the next question. */
   private void settle(TrainingPlan run, RunFacts step) {
     int before = -1;
     while (asked.size() > before && consent.decide(run, step) instanceof Ask ask) {
@@ -216,7 +221,7 @@ final class Questions {
 
   private void askPartners(Set<Partner> partners) {
     PartnerSets sets = home.sets();
-    // After a departure, the same set is a new question.
+    // If a partner has left and returned, the same set of partners needs a new answer.
     List<?> subject = List.of(Subject.PARTNERS, partners, sets.departures(partners));
     if (asked.contains(subject) || !sets.mayAsk(partners, invited())) {
       return;
@@ -259,7 +264,7 @@ final class Questions {
 
   private void askPreprocessing(TrainingPlan run) {
     Question.Preprocessing question = preprocessing(run);
-    // After a column was closed, the same preprocessing is a new question.
+    // If the owner has excluded a column since, the same preprocessing needs a new answer.
     List<?> differences = consent.state().preprocessing().differences(run);
     askOnce(
         List.of(Subject.PREPROCESSING, question.file(), differences),
@@ -360,7 +365,10 @@ final class Questions {
         .toList();
   }
 
-  /** Whether a run descends from partners who came and went while this one was away. */
+  /**
+   * Whether a run's model descends from a run with partners whose keys this owner has not
+   * confirmed.
+   */
   private boolean continuesStrangers(TrainingPlan run) {
     if (run.continuesFrom().isEmpty()) {
       return false;
@@ -375,7 +383,7 @@ final class Questions {
     return RelayTransport.of(log.cluster()).partners().lines().toList();
   }
 
-  /** The coalition, if everybody has joined. */
+  /** All invited partners; empty until all have joined, and they are at least {@code least}. */
   private Optional<Set<Partner>> joined(List<String> invited, int least) {
     return Optional.of(PartnerSets.joined(invited))
         .filter(all -> all.size() >= Math.max(invited.size(), least));

@@ -339,12 +339,12 @@ public final class TerminalApprover implements Approver {
     return String.join(", ", partners);
   }
 
-  /** Empty if there is nobody to ask. */
+  /** Prints a question and reads the answer; empty if there is no input. */
   private Optional<String> line(String question) {
-    out.println(question); // news may follow before the answer
+    out.println(question); // a whole line, because other messages may follow
     try {
       while (System.console() != null && System.console().isTerminal() && in.ready()) {
-        in.readLine(); // typed days ago, so it is no answer
+        in.readLine(); // discards what was typed before the question
       }
       return Optional.ofNullable(in.readLine()).map(line -> line.strip().toLowerCase(Locale.ROOT));
     } catch (IOException e) {

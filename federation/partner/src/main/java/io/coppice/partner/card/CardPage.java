@@ -31,7 +31,7 @@ import java.util.stream.Stream;
  */
 final class CardPage {
 
-  /** Nobody can read a larger confusion matrix. The JSON has it. */
+  /** The page omits larger confusion matrices as unreadable. The JSON card still has them. */
   private static final int MAX_CLASSES = 30;
 
   private static final Template PAGE =

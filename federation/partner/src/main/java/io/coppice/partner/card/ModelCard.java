@@ -57,7 +57,7 @@ import java.util.stream.Stream;
 
 /**
  * A model with its card (Mitchell et al., "Model Cards for Model Reporting", 2019). The card has
- * only what is public in the log, until {@link #testOn} makes it its owner's copy.
+ * only what is public in the log, until {@link #testOn} adds scores on the owner's data.
  *
  * @param json as in docs/model-files.md; the methods add to it
  * @param known lets a photo model answer "unknown". It can show which photos were used, so it has a
@@ -189,7 +189,10 @@ public record ModelCard(
     }
   }
 
-  /** Returns the card of the model that a packed file holds. Later tests score that model. */
+  /**
+   * Returns the card of the model with its weights quantised for the run's size limit. Later tests
+   * score that model.
+   */
   public ModelCard rounded() {
     TrainedModel rounded = budget().rounded(model);
     if (rounded.precision() == model.precision()) {
@@ -207,8 +210,8 @@ public record ModelCard(
   }
 
   /**
-   * Scores a rounded model and the exact one on its run's test data. Nothing happens without the
-   * exact model, or without labels.
+   * Scores a quantised model and its float32 original on its run's test data. Nothing happens
+   * without the exact model, or without labels.
    *
    * @throws IllegalArgumentException if the data do not fit the model
    */
@@ -229,12 +232,12 @@ public record ModelCard(
     }
   }
 
-  /** What rounding has cost, in a sentence; empty for an exact model. */
+  /** The effect of quantisation on the score, in a sentence; empty for an unquantised model. */
   public Optional<String> rounding() {
     return Rounding.describe(json);
   }
 
-  /** Warns if rounding has cost more than 0.01 in a test. */
+  /** Warns if quantisation has worsened the test score by more than 0.01. */
   public Optional<Diagnostic> roundingLoss() {
     return Rounding.warning(json);
   }
@@ -251,22 +254,31 @@ public record ModelCard(
         : model.data().shares();
   }
 
-  /** Whether a partner can blend the model. Only the card tells whose network a file has. */
+  /**
+   * Whether a partner can ensemble the model with its local models. The card stores this, because
+   * an ONNX file does not say whether its network is built in.
+   */
   public boolean isBlendable() {
     return json.path("blendable").asBoolean(Blender.canBlend(model));
   }
 
-  /** Whether the last layer was solved, so that a partner can adjust its class shares. */
+  /**
+   * Whether the last layer was fitted in closed form, so that a partner can adjust its class
+   * shares.
+   */
   public boolean hasSolvedHead() {
     return json.path("solvedHead").asBoolean();
   }
 
-  /** The common model with the scale of its training. Its file predicts numbers in their unit. */
+  /**
+   * The model with standardised regression outputs, as in training. Its file predicts in the
+   * target's unit.
+   */
   public TrainedModel asTrained() {
     return DataSpec.read(json.get("data")).target().map(model::scaledTo).orElse(model);
   }
 
-  /** That of the model's run. */
+  /** The limits on size and multiplications that the model's run has set. */
   public DeviceBudget budget() {
     return budget(json);
   }
@@ -307,12 +319,15 @@ public record ModelCard(
       try {
         json.put("ramBytes", new CFile(compact).ramBytes());
       } catch (IllegalArgumentException _) {
-        json.remove("ramBytes"); // it has no C code
+        json.remove("ramBytes"); // this model cannot be exported as C
       }
     }
   }
 
-  /** The model that a run began with was trained by an earlier run, or outside of Coppice. */
+  /**
+   * Lists who trained the model. For a run's initial model, these are the participants of the run
+   * that it continues, if any.
+   */
   private void nameTrainers(EventLog log, RunView view, int round) {
     TrainingPlan run = view.run();
     ArrayNode trainers = json.putArray("trainers");
@@ -321,7 +336,7 @@ public record ModelCard(
           .ifPresent(
               from ->
                   TrainingPlans.all(log).stream()
-                      .takeWhile(earlier -> !earlier.id().equals(run.id())) // no circles
+                      .takeWhile(earlier -> !earlier.id().equals(run.id())) // prevents cycles
                       .filter(earlier -> earlier.id().equals(from.getRun()))
                       .forEach(
                           earlier -> nameTrainers(log, RunView.of(log, earlier), from.getRound())));
@@ -346,7 +361,7 @@ public record ModelCard(
    */
   public static ModelCard read(Path file) {
     try {
-      Path real = file.toRealPath(); // a link may change between the two files
+      Path real = file.toRealPath(); // resolved once, as the link may change between reads
       if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
           && json.path("sha256").asText().equals(digest(real))) {
         return new ModelCard(OnnxFile.read(real), json, Optional.empty(), Optional.empty());
@@ -366,8 +381,7 @@ public record ModelCard(
   }
 
   /**
-   * Like {@link #read}, but also reads the model's {@link #known} photos if their file is beside
-   * it.
+   * Like {@link #read}, but also reads the model's novelty detector if its file is beside it.
    *
    * @throws DataFormatException also if that file is damaged, or of another model
    */
@@ -418,7 +432,7 @@ public record ModelCard(
 
   /**
    * The card of the model after its owner has personalised it. Public figures remain those of the
-   * common model.
+   * federated model.
    */
   public ModelCard adapted(TrainedModel own) {
     ObjectNode changed = json.deepCopy().put("adapted", true).put("differentialPrivacy", false);
@@ -426,7 +440,7 @@ public record ModelCard(
     return new ModelCard(own, changed, known, Optional.empty());
   }
 
-  /** Returns a copy with other known photos, or without any. */
+  /** Returns a copy with another novelty detector, or without one. */
   public ModelCard with(Optional<NoveltyDetector> photos) {
     return new ModelCard(model, json, photos, exact);
   }
@@ -435,7 +449,7 @@ public record ModelCard(
    * Returns the card of a model that can answer "unknown", if its algorithm allows that.
    *
    * @param sum the aggregate of the model's round
-   * @param photos of known classes, as they were read. They set the limit
+   * @param photos of known classes, before preprocessing. They calibrate the novelty threshold
    * @param isUnseen whether it is certain that the run has not trained on them
    * @throws DataFormatException if they do not fit the model, or are too few
    */
@@ -466,7 +480,9 @@ public record ModelCard(
     json.withObjectProperty("thresholds").put(parts.group(1), threshold);
   }
 
-  /** Opens the model with its thresholds, and all that it knows about its training photos. */
+  /**
+   * Opens the model for prediction, with its decision thresholds and its checks for unusual photos.
+   */
   public Model open() {
     Model opened = new Model(model, new PhotoChecks(PhotoChecks.brightnessIn(json), known));
     json.path("thresholds").forEachEntry((name, p) -> opened.setThreshold(name, p.asDouble()));
@@ -474,9 +490,9 @@ public record ModelCard(
   }
 
   /**
-   * Adds figures on the owner's data, and returns the score for people.
+   * Adds metrics on the owner's data, and returns the score as text.
    *
-   * @param data as they were read
+   * @param data before preprocessing
    * @param isUnseen whether it is certain that no run has trained on them
    * @throws IllegalArgumentException if they do not fit the model, or have no labels
    */
@@ -497,12 +513,14 @@ public record ModelCard(
     return json.has("public");
   }
 
-  /** The fair test that is closest to the owner's data; a missing node if there is none. */
+  /**
+   * The results on the owner's test data, or else on the run's; a missing node if there are none.
+   */
   private JsonNode test() {
     return json.path(json.at("/own/unseen").asBoolean() ? "own" : "public");
   }
 
-  /** On test data; empty if it is unknown, as with thresholds, or the model predicts a number. */
+  /** The test accuracy; empty if it is unknown, with custom thresholds, or for regression. */
   public OptionalDouble accuracy() {
     JsonNode value = test().at("/accuracy/value");
     return value.isNumber() && !json.has("thresholds")
@@ -520,7 +538,9 @@ public record ModelCard(
             test().has("accuracy") || test().has("meanAbsoluteError") ? ": " + score() : "");
   }
 
-  /** The score of the file. If only that of an earlier model is known, the text says so. */
+  /**
+   * The test score as text. It says so if it was measured before personalisation or quantisation.
+   */
   private String score() {
     JsonNode test = test();
     String auc =
@@ -546,7 +566,7 @@ public record ModelCard(
     return reported + (json.has(Rounding.BITS) ? ", measured before its weights were rounded" : "");
   }
 
-  /** What speaks against the model. */
+  /** The stored warnings, plus those about quantisation and rare classes. */
   public List<Diagnostic> warnings() {
     List<Diagnostic> warnings = new ArrayList<>();
     for (int i = 0; i < json.path("warnings").size(); i++) {
@@ -558,7 +578,7 @@ public record ModelCard(
     return warnings;
   }
 
-  /** Warnings about rare classes that are seldom the answer, unless a threshold is set. */
+  /** Warnings about rare classes with low recall, unless a threshold is set. */
   public List<Diagnostic> rareClasses() {
     if (json.has("thresholds")) {
       return List.of();
@@ -599,7 +619,10 @@ public record ModelCard(
     return writeBeside(file);
   }
 
-  /** The fastest answer within a moment. Java may get faster after that. */
+  /**
+   * The lowest latency of one prediction in a short benchmark. The JIT compiler may improve it
+   * later.
+   */
   private double secondsPerAnswer() {
     try (Predictor predictor = CompactModel.of(model).predictor(1)) {
       predictor.read(new float[model.architecture().stack().input().size()]);

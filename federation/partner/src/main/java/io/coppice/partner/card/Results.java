@@ -41,14 +41,16 @@ final class Results {
   private static final int MIN_OF_CLASS = 5;
 
   /**
-   * Times an even share. One of two classes gets such a threshold if the other is twice as
-   * frequent.
+   * A class counts as rare if its suggested threshold is below this value divided by the number of
+   * classes. Of two classes, that happens when the other is about twice as frequent.
    */
   private static final double RARE = 0.84;
 
   private Results() {}
 
-  /** From the log. Its counts per class give the confusion matrix only for two classes. */
+  /**
+   * Writes the metrics that a run has published. They give a confusion matrix only for two classes.
+   */
   static void write(RoundEvaluated test, TrainedModel model, ObjectNode json) {
     List<String> names = model.data().classes();
     int samples = test.getSamples();
@@ -78,7 +80,7 @@ final class Results {
     }
   }
 
-  /** From the owner's data, with at least one labelled sample. */
+  /** Writes the metrics on the owner's data, which need at least one labelled sample. */
   static void write(Predictions answers, TrainedModel model, ObjectNode json) {
     int[] all = answers.labelled();
     Dataset data = answers.inputs();
@@ -123,8 +125,8 @@ final class Results {
   }
 
   /**
-   * The lowest probability at which the class weights would make a class the answer. For a run
-   * without any, they are 1 / sqrt(samples).
+   * Suggests a decision threshold for a class: the lowest probability at which it would win under
+   * the class weights. A run without class weights gets 1 / sqrt(samples).
    */
   static double threshold(TrainedModel model, List<Integer> samples, int label) {
     int classes = model.data().classes().size();
@@ -137,7 +139,7 @@ final class Results {
     return Moments.rounded(loss.probability(logits, 0, classes, label), 2);
   }
 
-  /** What thresholds would give, for the rare classes, or for the rarer of two. */
+  /** Adds recall and precision at several thresholds, for the rare classes or the rarer of two. */
   private static void tryThresholds(Predictions answers, JsonNode classes) {
     IntStream.range(0, classes.size())
         .filter(c -> classes.size() == 2 || classes.get(c).has("threshold"))
@@ -212,7 +214,7 @@ final class Results {
     }
   }
 
-  /** With the score interval of Wilson (1927). Without samples, the estimate stays empty. */
+  /** Writes a proportion with its Wilson score interval (1927); nothing without samples. */
   private static void share(double share, int samples, ObjectNode json) {
     if (samples > 0) {
       double centre = (share * samples + Z * Z / 2) / (samples + Z * Z);

@@ -7,13 +7,13 @@ import io.coppice.common.Figures;
 import io.coppice.learning.export.Predictions;
 import java.util.Optional;
 
-/** The part of a model card that tells what rounding the weights has cost. */
+/** The part of a model card that compares the scores before and after quantising the weights. */
 final class Rounding {
 
-  /** The key of the bits that the weights were rounded to. An exact model lacks it. */
+  /** The JSON key for the bits per weight. An unquantised model lacks it. */
   static final String BITS = "roundedToBits";
 
-  /** The key of the scores before and after. */
+  /** The JSON key for the scores before and after quantisation. */
   static final String TEST = "rounding";
 
   private static final double HARMLESS_LOSS = 0.01;
@@ -30,7 +30,7 @@ final class Rounding {
         .put("loss", rounded.lossAgainst(exact));
   }
 
-  /** Returns a sentence, unless the model is exact. */
+  /** Describes the effect of quantisation in a sentence; empty for an unquantised model. */
   static Optional<String> describe(JsonNode card) {
     JsonNode test = card.path(TEST);
     return Optional.ofNullable(card.get(BITS))

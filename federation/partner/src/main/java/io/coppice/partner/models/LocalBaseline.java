@@ -33,8 +33,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adapts the model of each run to a partner, and tells it what that is worth beside a model of its
- * own data alone. It computes only while no run needs the device, and writes nothing to the log.
+ * Collects and personalises each run's model, and compares it with a baseline trained on the
+ * partner's data alone. It computes only while no run needs the device, and publishes nothing.
  */
 public final class LocalBaseline {
 
@@ -112,7 +112,7 @@ public final class LocalBaseline {
           takeNews();
         }
       } finally {
-        personal.renew(); // an erasure must not wait for the log
+        personal.renew(); // erased rows must leave the models even if the log is unreachable
       }
     } catch (CancellationException _) {
       // The partner was closed, or has no data any more.
@@ -178,8 +178,8 @@ public final class LocalBaseline {
   }
 
   /**
-   * The sums of all partners say where the classes lie, and the partner's photos how far they
-   * spread.
+   * Adds a novelty detector. The class means come from all partners' sums, and the threshold from
+   * this partner's photos.
    */
   private ModelCard knowing(
       ModelCard card, TrainingPlan run, Optional<long[]> sum, Dataset photos) {
@@ -198,7 +198,7 @@ public final class LocalBaseline {
   private void choose(RunView view, String series, ModelCard card, Optional<long[]> sum)
       throws IOException {
     TrainingPlan run = view.run();
-    Dataset train = data.usable().orElseThrow(CancellationException::new); // a later look takes it
+    Dataset train = data.usable().orElseThrow(CancellationException::new); // retried later
     ModelCard common = knowing(card, run, sum, train);
     Optional<Diagnostic> doubt =
         run.continuesFrom().isEmpty() ? LabelCheck.doubt(log, view, run, train) : Optional.empty();
@@ -218,14 +218,15 @@ public final class LocalBaseline {
     String name =
         new ModelChoice(store, series, train, test.orElse(train), test.isPresent(), once)
             .offer(common);
-    if (initial.isPresent() && common.json().has("own")) { // a blend makes its own comparison
+    // Ensembles are compared when they are built.
+    if (initial.isPresent() && common.json().has("own")) {
       compare(run, common, initial.get(), train, test);
       common.writeBeside(store.file(name));
     }
     personal.renew();
   }
 
-  /** Tells what the partner would reach alone, and adds that to the card. */
+  /** Reports the score that the partner would reach by training alone, and adds it to the card. */
   private void compare(
       TrainingPlan run, ModelCard common, float[] initial, Dataset train, Optional<Dataset> test) {
     try {

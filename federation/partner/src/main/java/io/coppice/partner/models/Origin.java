@@ -7,16 +7,17 @@ import java.util.stream.Stream;
 
 /**
  * Why a partner accepts the initial weights of a run. It is stored under the digest of the run's
- * definition, because evidence gets archived, and ids return after a restore.
+ * definition, because the proof may be archived, and run ids can be reused after a backup is
+ * restored.
  *
- * @param series the id of the first run
- * @param trust the most that any link back to that run needs
+ * @param series the id of the first run in its chain of retrainings
+ * @param trust the highest level of trust that any step of that chain needs
  */
 record Origin(String series, Trust trust) {
 
   private static final String DIRECTORY = "origins";
 
-  /** Levels of trust, in ascending order. */
+  /** Whom the owner must trust for the weights, from the weakest assumption to the strongest. */
   enum Trust {
     NOBODY("Its initial weights were traced back to a seed or the pretrained MobileNet."),
     KEEPERS("For the links to earlier runs, you rely on the signatures of their keepers."),
@@ -35,7 +36,10 @@ record Origin(String series, Trust trust) {
     return more.compareTo(trust) > 0 ? new Origin(series, more) : this;
   }
 
-  /** Empty also if the file is damaged, or the owner no longer trusts the operator. */
+  /**
+   * Reads a run's origin; empty if it is missing or damaged, or rests on trust in the operator that
+   * the owner has revoked.
+   */
   static Optional<Origin> read(PartnerHome home, String definition) {
     List<String> lines = home.lines(DIRECTORY + "/" + definition);
     return Stream.of(Trust.values())

@@ -48,10 +48,10 @@ import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
 /**
- * The best model for one partner: the common one, or one that is adapted to the partner's data. On
- * tables, that is a blend with the partner's own models. On photos, it is the common model with the
- * partner's class shares. Nothing of it reaches the log. Scores are NaN where the samples define
- * none.
+ * The best model for one partner: the federated ("common") one, or one that is adapted to the
+ * partner's data. On tables, that is an ensemble ("blend") with the partner's own models. On
+ * photos, it is the common model with the partner's class shares. Nothing of it reaches the log.
+ * Scores are NaN where the samples define none.
  *
  * @param metric the name of the scores
  * @param tested number of samples that the scores are from
@@ -65,7 +65,7 @@ import java.util.stream.IntStream;
  * @param gain of that choice over the partner alone; empty if the samples are too few
  * @param adaptationGain of the adapted model over the common one; likewise
  * @param skipped why there is no adapted model
- * @param unlimited score of the blend that the budget rules out, if it does
+ * @param unlimited score of the blend that the device's size or compute limit rules out, if it does
  * @param aloneModel the best model that the partner can train alone
  * @param model the one to keep, chosen on all samples
  */
@@ -85,10 +85,12 @@ public record Personalisation(
     TrainedModel aloneModel,
     TrainedModel model) {
 
-  /** On four tables, a blend of fewer training rows scored over 0.01 below the common model. */
+  /**
+   * Smaller tables get no ensemble. On four benchmarks, it scored over 0.01 below the common model.
+   */
   static final int MIN_BLENDED_ROWS = 150;
 
-  /** Of larger tables, a blend learns from a random sample, and is scored on one. */
+  /** Larger tables are subsampled to this many rows for fitting and scoring the ensemble. */
   static final int MAX_BLENDED_ROWS = 20_000;
 
   /** Why no model was adapted. */
@@ -119,7 +121,7 @@ public record Personalisation(
   /**
    * A model that has trained on the partner's data.
    *
-   * @param scored the same, or the one from before it trained on the tested samples
+   * @param scored the version to evaluate, which has not trained on the tested samples
    */
   private record Own(TrainedModel model, TrainedModel scored) {
 
@@ -133,10 +135,10 @@ public record Personalisation(
 
   /**
    * Adapts a run's model, and compares it with what the partner can do alone. The scores are those
-   * of the packed files.
+   * of the models after any quantisation.
    *
    * @param initial the parameters that a partner alone would start from
-   * @param own training data, as they were read
+   * @param own training data, before preprocessing
    * @param test further data of the same partner, if it has any
    * @param pause called between steps of training
    * @throws DataFormatException if the data do not fit the run, or are too few to hold some out
@@ -155,7 +157,10 @@ public record Personalisation(
         : withoutBlend(run, rounded, initial, own, test, pause);
   }
 
-  /** The blend is kept, unless test data clearly favour the common model. */
+  /**
+   * Ensembles the common model with local ones. The ensemble is kept, unless the rows do not allow
+   * one, or test data clearly favour the common model.
+   */
   static Personalisation blend(
       DeviceBudget budget,
       TrainedModel common,
@@ -167,7 +172,8 @@ public record Personalisation(
     Dataset rows = preprocess.apply(own);
     Dataset all = RareValueSuppression.clipOutliers(sample(rows));
     boolean areAlike = Neighbours.areAlike(rows, common.data().columns());
-    // Random rows would let the own blend overfit, and so exaggerate what joining gave.
+    // With similar neighbours, a random split would let the local baseline overfit, and so
+    // exaggerate the gain from federation.
     Datasets.Parts parts = areAlike ? holdOutBlocks(all) : holdOut(all);
     Predicate<Blend> fits = blend -> budget.holds(common.blended(blend));
     Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all, fits);
@@ -228,7 +234,7 @@ public record Personalisation(
         parameters -> common.with(common.architecture(), Mask.full(common.layout()), parameters);
     Dataset train = test.isPresent() ? all : parts.train();
     if (run.algorithm().solvesHead()) {
-      // The shares of the classes need no evidence.
+      // The correction for label shift is kept unless it clearly does harm.
       LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
       Optional<float[]> shifted = head.withSharesOf(train, common.parameters());
       Own adapted = new Own(common.adapted(shifted.orElse(common.parameters())));
@@ -249,7 +255,8 @@ public record Personalisation(
   }
 
   /**
-   * A model with a solved head, adjusted to the partner's class shares.
+   * Corrects a last layer that was fitted in closed form for the partner's class shares (label
+   * shift).
    *
    * @return empty if they are the common ones, or test data clearly favour the common model
    */

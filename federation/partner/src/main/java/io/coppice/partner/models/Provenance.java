@@ -21,16 +21,17 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Decides whether a partner may use the models of a run. Every link back to the first weights must
- * hold, and the owner must have agreed to each of its runs on the way. Thread-safe.
+ * Decides whether a partner may use the models of a run. Each run in its chain of retrainings must
+ * provably start from the previous one's model. The owner must have agreed to those that name this
+ * partner. Thread-safe.
  */
 /*
- * Taking part is another decision: an owner may agree to train from weights with a backdoor.
- * No test on their data would find it.
+ * This is separate from consent to training. An owner may safely train from weights with a
+ * backdoor, but must not deploy the result, and no test on its data would find the backdoor.
  */
 public record Provenance(PartnerHome home, EventLog log) {
 
-  /** Has the reason in one sentence. */
+  /** A model's origin cannot be verified. The message gives the reason in one sentence. */
   static final class UnverifiedException extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -126,7 +127,10 @@ public record Provenance(PartnerHome home, EventLog log) {
     return origin;
   }
 
-  /** Invented partners could have trained any weights. */
+  /**
+   * Whom the owner must trust for a run's partners. Unknown ones could be the operator's fakes, and
+   * could have trained any weights.
+   */
   private Trust partners(TrainingPlan run) throws UnverifiedException {
     if (home.isAmong(run.partners())) {
       checkAgreed(run);
@@ -159,7 +163,8 @@ public record Provenance(PartnerHome home, EventLog log) {
     } catch (Violation e) {
       throw new UnverifiedException(e);
     }
-    // A newcomer must rely on those before it. Later, the operator could pick careless keepers.
+    // Without evidence, a new partner must rely on the signatures of earlier keepers. Others do so
+    // only in their own runs, because the operator could pick careless keepers.
     boolean isNewcomer =
         ancestors.stream().map(TrainingPlan::partners).noneMatch(home::isAmong)
             && new ModelStore(home).best().isEmpty();
@@ -171,7 +176,9 @@ public record Provenance(PartnerHome home, EventLog log) {
                 .formatted(run.id(), earlier.id()));
   }
 
-  /** Only the owner's trust bridges a gap in the evidence. */
+  /**
+   * Accepts a gap in the evidence if the owner trusts the operator's weights, and fails otherwise.
+   */
   private Trust operator(String gap) throws UnverifiedException {
     if (!home.trustsOperatorWeights()) {
       throw new UnverifiedException(gap);

@@ -10,7 +10,7 @@ final class Throttle {
   /** A pause is this many times as long as the work before it. */
   private static final int PAUSE_FACTOR = 20;
 
-  /** The work may have waited for a run, which says nothing about its cost. */
+  /** Caps the pause, because the measured time may include a long wait for a training run. */
   private static final Duration MAX_PAUSE = Duration.ofHours(1);
 
   private final InstantSource clock;
@@ -24,7 +24,7 @@ final class Throttle {
     return !clock.instant().isBefore(opensAt);
   }
 
-  /** Does the work now, and closes for a pause, also after a failure. */
+  /** Does the work now, and then stays closed for a pause, even if the work fails. */
   void run(Runnable work) {
     Instant start = clock.instant();
     try {

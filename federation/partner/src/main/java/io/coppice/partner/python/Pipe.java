@@ -68,11 +68,15 @@ public final class Pipe {
   private final BlockingQueue<Message> replies = new LinkedBlockingQueue<>();
   private final BlockingQueue<Message> answers = new LinkedBlockingQueue<>();
 
-  /** Until the partner has started, the script has nothing to do but to wait for an answer. */
+  /**
+   * Whether the script may block on a question. It may during start-up, when it has nothing to
+   * train.
+   */
   private volatile boolean questionsBlock = true;
 
   /**
-   * @param onBreak must end the process, because calls would wait forever
+   * @param onBreak runs when the pipe breaks. It must end the process, because calls would wait
+   *     forever
    */
   public Pipe(InputStream in, OutputStream out, Runnable onBreak) {
     this.in = new DataInputStream(new BufferedInputStream(in));

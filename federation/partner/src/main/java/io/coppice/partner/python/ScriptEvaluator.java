@@ -49,7 +49,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
     }
   }
 
-  /** Returns the last model, when it is evaluated. */
+  /** Evaluates the run's models as their rounds close, and returns the final one. */
   RunModel follow(PrintWriter out) {
     log.checkNotArchived(run);
     script.prepare(run.definition(), false);

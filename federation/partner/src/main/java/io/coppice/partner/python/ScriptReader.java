@@ -30,14 +30,17 @@ import java.util.Locale;
 import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
 
-/** {@code coppice.open} and {@code coppice.evaluate}: one run of a bundle, or behind a relay. */
+/**
+ * Serves Python's {@code coppice.open} and {@code coppice.evaluate}. It reads one run, from an
+ * exported audit bundle or through the relay.
+ */
 public final class ScriptReader {
   private final Pipe pipe;
   private final Pipe.Message task;
   private final PrintWriter out;
   private final Path directory;
 
-  /** Empty for a bundle. */
+  /** The credentials for the relay; empty when reading a bundle. */
   private final Optional<Membership> member;
 
   private final Optional<EventLog> log;
@@ -81,7 +84,10 @@ public final class ScriptReader {
     }
   }
 
-  /** The factors on a model's odds. With noise, clipping has undone most of the class weights. */
+  /**
+   * The factors by which class weights have skewed a model's odds. There are none with differential
+   * privacy, where gradient clipping undoes most of the weighting.
+   */
   static List<Double> odds(TrainingPlan run) {
     return run.hasDifferentialPrivacy() ? List.of() : run.classWeights();
   }
@@ -101,7 +107,7 @@ public final class ScriptReader {
 
   private List<RawValue> wantedEvents(EvidenceSource source, TrainingPlan run) {
     Topic topic = Topic.valueOf(task.text("topic").orElseThrow().toUpperCase(Locale.ROOT));
-    // Scripts expect the contributors, which a short ledger lacks.
+    // Scripts expect each round's contributors, which large runs keep in another topic.
     Topic whole = topic == Topic.ROUNDS ? run.ledger() : topic;
     return events(source, run, whole, task.text("kind").orElseThrow()).stream()
         .map(Pipe::json)

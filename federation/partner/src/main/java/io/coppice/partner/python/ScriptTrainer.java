@@ -29,7 +29,10 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/** Lets the Python script compute. Its counterpart is bridge.py. */
+/**
+ * A {@link Trainer} that forwards each call to the user's Python script, where bridge.py handles
+ * it.
+ */
 final class ScriptTrainer implements Trainer, Tester {
   private final Pipe pipe;
   private final PrintWriter out;
@@ -172,7 +175,7 @@ final class ScriptTrainer implements Trainer, Tester {
             auc.isNumber() ? OptionalDouble.of(auc.asDouble()) : OptionalDouble.empty()));
   }
 
-  /** Counts as 'run watch' and the audit do. */
+  /** Names a round for progress output, numbered as in 'run watch' and the audit. */
   private String title(String runId, int round) {
     return round < 0
         ? "before round 0"

@@ -20,11 +20,12 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * The differencing guard for samples that are known only by their hashes. Each line of its file has
- * the samples that came or went from one cohort to the next.
+ * Prevents differencing attacks on a {@link Trainer}'s samples, which are known only by their
+ * hashes: see {@link CohortHistory}. Each line of its file lists the samples added or removed since
+ * the previous set.
  */
 final class HashedCohorts {
-  /** Scripts were the first trainers, and their history must continue. */
+  /** All trainers use this name, because renaming it would lose the history of Python partners. */
   private static final String FILE = "samples-python";
 
   private static final int MIN = DisclosureLimits.MIN_SAMPLES;
@@ -60,7 +61,7 @@ final class HashedCohorts {
             .toArray();
   }
 
-  /** The present samples that a private run without noise may use. */
+  /** Chooses the samples for a run with secure aggregation, but without differential privacy. */
   int[] choose(Notifier say) {
     BitSet chosen = history.choose(bits(IntStream.range(0, numbers.length)), SECRET);
     int waiting = numbers.length - chosen.cardinality();

@@ -6,7 +6,7 @@ import io.coppice.run.RunModel;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;
 
-/** What a script's {@link Trainer} can do besides training. */
+/** The evaluation methods of a {@link Trainer} that is a Python script. */
 public interface Tester {
 
   /** Tests a model on the test data; empty if there are none. */

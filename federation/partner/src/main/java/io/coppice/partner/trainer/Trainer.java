@@ -7,7 +7,8 @@ import java.util.Optional;
 
 /**
  * A network and its samples that you compute yourself. The partner decides which runs it joins and
- * which samples they use. It also blinds the updates and counts the privacy budget.
+ * which samples they use. It also masks the updates for secure aggregation, and counts the privacy
+ * budget.
  *
  * <p>A vector has one value per parameter: the run's tensors in order, each row-major. Samples are
  * numbered from 0, and each counts as one person. Calls come from different threads, but never two
@@ -38,7 +39,8 @@ public interface Trainer {
   Optional<long[]> sampleHashes();
 
   /**
-   * Leaves out samples that a sum without noise could show, such as those of a very rare class.
+   * Leaves out samples that the summed updates could reveal without differential privacy, such as
+   * those of a very rare class.
    *
    * @param cohort the samples that the run may use
    * @return those from which batches are drawn; by default, all
@@ -60,8 +62,8 @@ public interface Trainer {
    * Replaces {@link #train} under differential privacy, where each batch has one sample. By
    * default, it calls that method for each sample. A sample that fails adds nothing.
    *
-   * @param sensitivity the number that stands for length 1
-   * @return minus the sum of the masked gradients. Each is first clipped to length 1, multiplied by
+   * @param sensitivity the fixed-point value of an L2 norm of 1
+   * @return minus the sum of the masked gradients. Each is first clipped to norm 1, multiplied by
    *     the sensitivity and rounded towards zero
    */
   default long[] clippedSum(Round round, double sensitivity) {
@@ -95,7 +97,7 @@ public interface Trainer {
    * @param delta the parameters after the steps minus those before
    * @param gradients summed over the steps, also of pruned parameters; may be empty unless the
    *     round needs them
-   * @param loss the mean over the steps; only open runs publish it
+   * @param loss the mean over the steps; only runs without secure aggregation publish it
    */
   @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
   record Update(float[] delta, float[] gradients, double loss) {}

@@ -37,11 +37,11 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 
 /**
- * Finds the weights that a trainer's owner waits for, and when it may leave without stranding
- * another run. Used by one thread.
+ * Waits for the final weights of a {@link Trainer}'s run. It also decides when the partner may exit
+ * without blocking another run. Used by one thread.
  */
 public final class TrainerResult {
-  /** An answer of the owner can end these. */
+  /** Refusals that are not final, because the owner's answer can lift them. */
   private static final Set<AbsenceReason> QUESTIONS =
       Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DECLINED, AbsenceReason.RETIRED);
 
@@ -114,7 +114,10 @@ public final class TrainerResult {
     return weights.orElseThrow(() -> UserError.failed("%s", failure.orElseThrow()));
   }
 
-  /** Each round is news at the relay, so that counts only while the agent cannot tell the end. */
+  /**
+   * Whether the runs must be read again. The relay reports a change in every round, so that counts
+   * only if the agent would not notice the run's end by itself.
+   */
   private boolean hasNews() {
     Set<String> training = partner.agent.activeRunIds();
     Set<String> keeping = partner.keeper.activeRunIds();
@@ -192,7 +195,10 @@ public final class TrainerResult {
     failure = failure.or(() -> Optional.of(why));
   }
 
-  /** The order is that of the ledger, so that all partners take the same run. */
+  /**
+   * Takes the weights of the run that finished first by the log, so that all partners pick the
+   * same.
+   */
   private void takeFirst(List<TrainingPlan> candidates) throws InterruptedException {
     List<TrainingPlan> over =
         TrainingPlans.among(
@@ -269,7 +275,9 @@ public final class TrainerResult {
         && (partner.agent.activeRunIds().contains(run.id()) || (hasBegun && canSpareAgent(run)));
   }
 
-  /** Whether this partner's keeper is of use without its agent. */
+  /**
+   * Whether the run can reach its quorum without this partner's agent, but still uses its keeper.
+   */
   private boolean canSpareAgent(RunDefinition run) {
     TrainingRun definition = run.definition();
     return run.keepers().contains(partner.home.partner())

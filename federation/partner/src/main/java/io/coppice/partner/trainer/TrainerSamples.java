@@ -17,8 +17,8 @@ import java.util.stream.IntStream;
 /** Chooses which of a trainer's samples each round of one run uses. */
 final class TrainerSamples {
   /**
-   * The number of samples that may be left out as rare. With fewer, a small site would refuse, and
-   * reveal a rare class.
+   * This many samples may be dropped as rare, and still count towards the minimum. Otherwise a
+   * small site would refuse the run, and so reveal a rare class.
    */
   private static final int RARE = 2 * RareValueSuppression.MIN_PEOPLE;
 
@@ -32,7 +32,7 @@ final class TrainerSamples {
 
   private int count;
 
-  /** Null if the trainer has none. */
+  /** The samples' hashes at the last check; null if the trainer provides none. */
   private long[] hashes;
 
   private int[] usable;
@@ -69,7 +69,10 @@ final class TrainerSamples {
     return count;
   }
 
-  /** In a private run nobody else can guess the batches, or two runs could differ by one update. */
+  /**
+   * The batches of a round. Under secure aggregation they are drawn secretly. Otherwise an attacker
+   * could arrange two runs whose sums differ by exactly one update.
+   */
   int[][] batches(int round) {
     refresh();
     if (run.hasDifferentialPrivacy()) {

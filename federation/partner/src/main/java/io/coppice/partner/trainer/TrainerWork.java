@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 final class TrainerWork {
   private static final Logger LOG = LoggerFactory.getLogger(TrainerWork.class);
 
-  /** How often a round starts while its samples change. */
+  /** How often a round is attempted if the samples change during it. */
   private static final int ATTEMPTS = 3;
 
   private final TrainingPlan run;
@@ -33,7 +33,9 @@ final class TrainerWork {
   private final Notifier say;
   private final long weight;
 
-  /** Since the last upload, in layout order; null if there is none. */
+  /**
+   * The weights' importance for pruning, accumulated since it was last sent; null if there is none.
+   */
   private float[] importance;
 
   TrainerWork(
@@ -125,7 +127,8 @@ final class TrainerWork {
     checkArgument(
         length <= sensitivity * round.batches().length,
         "The trainer's sum is longer than clipped gradients can make it.");
-    if (length == 0) { // only for the owner, because a refusal would depend on the samples
+    // Only a local warning, because a refusal would leak something about the samples.
+    if (length == 0) {
       say.warning(
           "zero-gradient",
           "Your data added nothing to round %d of run %s: the trainer failed or returned a zero gradient for every sample.",
@@ -180,7 +183,10 @@ final class TrainerWork {
         run.layout().size());
   }
 
-  /** A trainer may have its own optimiser, which ignores the run's learning rate. */
+  /**
+   * Warns if an update is too small or too large for its fixed-point encoding. That can happen if a
+   * trainer's own optimiser ignores the run's learning rate.
+   */
   private void warnOfRange(int round, float[] delta) {
     FixedPoint numbers = FixedPoint.of(run, round, ShardKind.DELTA);
     double largest =

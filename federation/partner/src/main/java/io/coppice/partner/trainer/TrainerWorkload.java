@@ -71,7 +71,7 @@ public final class TrainerWorkload implements Workload {
   @Override
   public Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
       throws InterruptedException {
-    arrange(run); // first, because a run that does not fit must reserve no budget
+    arrange(run); // first, so that an unfit run reserves no privacy budget
     agent.consent().decideData(log, run, Optional.empty(), () -> false, () -> 0).enforce();
     TrainerSamples samples = new TrainerSamples(run, trainer, home, agent.consent(), say);
     int count = inTurn(run, samples::refresh);
@@ -174,7 +174,7 @@ public final class TrainerWorkload implements Workload {
       try {
         LabelCheck.doubt(log, from, () -> inTurn(run, () -> tester.testOwn(run.id(), model)))
             .ifPresent(say);
-      } catch (RefusedException e) { // it must not show to others
+      } catch (RefusedException e) { // a public refusal could leak something about the labels
         say.info(
             "Your labels were not checked with the model of %s: %s", from.getRun(), e.getMessage());
       }

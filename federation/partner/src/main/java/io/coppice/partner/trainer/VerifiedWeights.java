@@ -7,7 +7,10 @@ import io.coppice.consent.Notifier;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.TrainingPlan;
 
-/** Gives an owner's own network only weights that pass the checks of a partner's current model. */
+/**
+ * Verifies the origin of a run's weights before a {@link Trainer}'s owner gets them, with the same
+ * checks as for built-in models.
+ */
 public final class VerifiedWeights {
   private VerifiedWeights() {}
 
