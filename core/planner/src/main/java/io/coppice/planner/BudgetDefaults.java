@@ -27,8 +27,9 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Makes a run fit a {@link DeviceBudget}. A new model of a table gets a width that fits. Any other
- * network stays dense if it fits, and otherwise loses whole units.
+ * Makes the model fit a {@link DeviceBudget}, the limits on its file size and multiplications. A
+ * new tabular model gets narrower hidden layers. Any other network that is too large gets
+ * structured pruning of whole neurons or channels.
  */
 final class BudgetDefaults {
 
@@ -64,7 +65,7 @@ final class BudgetDefaults {
     }
   }
 
-  /** The bytes of a file that no cut saves. */
+  /** The bytes of a model's file that are not weights, so that pruning cannot save them. */
   private static long overhead(TrainingRun run, Architecture network) {
     return Footprint.of(run, network).bytes() - NetworkSize.of(network.stack()).bytes();
   }
@@ -82,7 +83,10 @@ final class BudgetDefaults {
     }
   }
 
-  /** All of a new network, or the units that a series has left. */
+  /**
+   * The layers that the run starts with: a whole new network, or what earlier runs have left
+   * unpruned.
+   */
   private static LayerStack start(RunDraft draft, Architecture network) {
     if (!draft.continues()) {
       return network.stack();
@@ -96,14 +100,14 @@ final class BudgetDefaults {
   }
 
   /**
-   * Refuses a run whose result might not fit.
+   * Refuses a run whose model cannot meet the device's limits, even with the most pruning.
    *
    * @param run valid otherwise
    */
   static void check(RunDraft draft, TrainingRun run) {
     DeviceBudget budget = DeviceBudget.of(run);
     String policy = run.getPruning().getPolicy();
-    // A demo plans again as soon as it has computed the statistics, which costs it nothing.
+    // A demo is checked when it plans again with the statistics, which cost it no privacy budget.
     boolean isEarly =
         awaitsStatistics(draft)
             && draft.facts().simulation().isPresent()

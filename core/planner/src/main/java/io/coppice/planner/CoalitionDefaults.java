@@ -18,12 +18,15 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** Settings of a run that follow from the partners of a coalition. */
+/**
+ * Chooses the settings that depend on the organisations taking part: members, keepers and
+ * deadlines.
+ */
 final class CoalitionDefaults {
 
   /**
-   * The keepers of a large coalition. Each further one adds noise, and halts the run while it is
-   * away.
+   * The number of keepers, who unmask the sums of secure aggregation, if not every partner can be
+   * one. Each further keeper adds privacy noise, and may halt the run by being offline.
    */
   static final int DEFAULT_KEEPERS = 3;
 
@@ -33,7 +36,7 @@ final class CoalitionDefaults {
   private CoalitionDefaults() {}
 
   /**
-   * Names all partners and their agents in a private run, unless the user does.
+   * Lists all partners and their agents in a run with secure aggregation, unless the user has.
    *
    * @throws UserError if too few partners have joined yet
    */
@@ -102,7 +105,10 @@ final class CoalitionDefaults {
     return draft.get(KEEPERS).orElseGet(() -> defaultKeepers(draft.facts()));
   }
 
-  /** A series keeps its keepers, because owners have agreed to them. */
+  /**
+   * All partners, or the first few of many. Retraining reuses the earlier keepers, because the
+   * owners have agreed to them.
+   */
   private static List<String> defaultKeepers(Facts facts) {
     List<String> partners = facts.members().map(Facts.Members::names).orElse(List.of());
     Optional<TrainingPlan> earlier = facts.previous().map(Facts.Previous::latest);
@@ -117,7 +123,7 @@ final class CoalitionDefaults {
   }
 
   /**
-   * Sets the deadline to twice the time of the transfers on a thin link, up to an hour. That costs
+   * Sets the deadline to twice the time of the transfers on a slow link, up to an hour. That costs
    * little: a round closes as soon as all have answered.
    */
   static void chooseDeadlines(RunDraft draft) {

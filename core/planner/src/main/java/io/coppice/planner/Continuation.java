@@ -72,8 +72,9 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Finds the run to continue from, and takes over its settings. The <em>series</em> of a run is that
- * run and all that continue from it, directly or not. Lists of runs have the oldest first.
+ * Plans retraining with {@code --from}: finds the earlier run, and inherits its model and settings.
+ * The <em>series</em> of a run is that run and all that continue from it, directly or not. Lists of
+ * runs have the oldest first.
  */
 public final class Continuation {
 
@@ -82,7 +83,7 @@ public final class Continuation {
   private static final List<Setting<?>> MEMBERS =
       List.of(AGENTS, AGENT_QUORUM, TRUSTED_KEYS, PARTNERS, KEEPERS, PARTNER_QUORUM);
 
-  /** They are not taken over if a series turns open or private. */
+  /** Settings that are not inherited if secure aggregation is switched on or off. */
   private static final List<Setting<?>> OF_PRIVACY =
       List.of(
           DELTA_ENCODING,
@@ -95,7 +96,7 @@ public final class Continuation {
           CLIP,
           COST);
 
-  /** If the user changes a setting, those that depend on it are not taken over. */
+  /** If the user changes a setting, those that depend on it are not inherited. */
   private static final Map<Setting<?>, List<Setting<?>>> DEPENDENTS =
       Map.of(
           AGENTS,
@@ -110,8 +111,8 @@ public final class Continuation {
   private Continuation() {}
 
   /**
-   * The runs from which any series would continue, or an unfinished run does. A skipped run begins
-   * no series.
+   * The ids of the runs that must be kept, because an unfinished run continues from them, or the
+   * next run of a series would. A run that is skipped for its bad model begins no series.
    */
   public static Set<String> needed(List<RunView> all) {
     Set<String> needed = new TreeSet<>();
@@ -152,7 +153,7 @@ public final class Continuation {
   }
 
   /**
-   * The run that {@code --from} means. The new run takes over its settings.
+   * The run that {@code --from} means. The new run inherits its settings.
    *
    * @param name an id, {@code last}, or {@code last:} and an id
    * @param taken what an earlier call of the same command has chosen
@@ -170,7 +171,10 @@ public final class Continuation {
         .orElseGet(() -> last(among));
   }
 
-  /** The run that gives the model: {@code last} skips a run that has only made it worse. */
+  /**
+   * The run whose model is the starting point. {@code last} skips a run that has only made the
+   * model worse.
+   */
   public static RunView source(String name, List<RunView> all, RunView found) {
     return withBestModel(found, among(name, all));
   }
@@ -231,7 +235,7 @@ public final class Continuation {
   }
 
   /**
-   * Takes over settings and network of the series that a draft continues, if any.
+   * Inherits the settings and network of the series that a draft continues, if any.
    *
    * @throws UserError if the user's settings would ruin the model
    */
@@ -260,7 +264,7 @@ public final class Continuation {
     draft.choose(POLICY, policy(draft, run), "the run continues a series");
     draft.choose(INITIAL_PRUNING, false, "the model is trained already");
     Set<Setting<?>> dropped = dropped(draft, run);
-    // Defaults are derived again: the decay of 150 rounds does not suit 20.
+    // Defaults are derived again, because a learning rate decay for 150 rounds does not suit 20.
     Settings.ALL.stream()
         .filter(setting -> !dropped.contains(setting) && !setting.isIn(INITIAL_PRUNING.key()))
         .filter(setting -> setting.isIn("model") || setting.isChanged(run))
@@ -302,7 +306,7 @@ public final class Continuation {
     if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
       FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
     }
-    if (draft.isPrivate() != (run.getPrivacy() != null)) { // noise may have made it private
+    if (draft.isPrivate() != (run.getPrivacy() != null)) { // an epsilon also switches it on
       dropped.addAll(OF_PRIVACY);
     }
     DEPENDENTS.forEach(
@@ -319,8 +323,8 @@ public final class Continuation {
   }
 
   /**
-   * The settings for the remaining rounds of a run without noise. The learning rate keeps falling,
-   * and pruning keeps its target.
+   * The settings for the remaining rounds of an interrupted run without differential privacy. The
+   * learning rate keeps falling, and pruning keeps its target.
    *
    * @param next the first round that the run has not closed
    * @param notes is told if pruning cannot continue
@@ -350,8 +354,9 @@ public final class Continuation {
   }
 
   /**
-   * Other policies than units would prune further in every run, so their masks stay fixed. So do
-   * those that were cut by default: new units would undo the smaller updates.
+   * The pruning policy for retraining: by default none, so that the mask stays fixed. Only {@code
+   * units} with a size of the user's choice continues. Other policies would prune further in every
+   * run, and regrowing a default model's units would enlarge its updates again.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
 
@@ -360,7 +365,10 @@ public final class Continuation {
     return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);
   }
 
-  /** The weights are still zeros. */
+  /**
+   * Inherits network and preprocessing, and adds any new classes. The weights are placeholder
+   * zeros.
+   */
   private static void inheritNetwork(RunDraft draft, Facts.Previous previous) {
     TrainingPlan earlier = previous.source();
     DataSpec old = earlier.dataSpec();
@@ -400,8 +408,9 @@ public final class Continuation {
   }
 
   /**
-   * The cost that the first run of a series has reached. Later ones keep their target: each cut
-   * ends a little below it, so the model would shrink forever.
+   * The pruning target, as a share of the full network's cost: what the first run of the series
+   * reached. Later runs keep that target, because each ends a little below it, and the model would
+   * keep shrinking.
    */
   private static double targetCost(TrainingPlan earlier, Mask mask, int classes) {
     Architecture network = earlier.architecture();

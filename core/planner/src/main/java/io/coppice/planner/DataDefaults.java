@@ -44,7 +44,7 @@ public final class DataDefaults {
 
   /**
    * Takes the preprocessing from the statistics of all agents, or else from the operator's data.
-   * That of an exported model counts more.
+   * The preprocessing stored in an exported model takes precedence.
    *
    * @throws UserError if the data do not fit the user's model
    */
@@ -125,7 +125,7 @@ public final class DataDefaults {
   /**
    * Whether the network is MobileNet. It is the default for photos, unless settings contradict it.
    *
-   * @param data as it was read, or {@link #shaped}
+   * @param data before preprocessing, or {@link #shaped}
    */
   public static boolean takesMobileNet(Dataset data, Overrides given) {
     if (given.has(FILE, NETWORK)) {
@@ -140,7 +140,10 @@ public final class DataDefaults {
         && given.trainsNetwork();
   }
 
-  /** Whether the user has chosen a network that takes one input for each number. */
+  /**
+   * Whether the user has chosen a network that takes plain numbers, without piecewise-linear
+   * encoding.
+   */
   static boolean hasOtherNetwork(RunDraft draft) {
     return !NoiseDefaults.suit(draft)
         && (draft.given().has(FILE)
@@ -148,7 +151,10 @@ public final class DataDefaults {
                 .contains(draft.given().get(NETWORK).orElse(Architecture.TABULAR)));
   }
 
-  /** Windows get no ramps, because they would multiply them. */
+  /**
+   * Adapts scaling and encoding to the network. Time-series windows get no piecewise-linear
+   * encoding, because it would multiply their inputs.
+   */
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
     if (data.kind() == DataKind.IMAGES
         && data.samples().areImages()
@@ -166,26 +172,26 @@ public final class DataDefaults {
   }
 
   /**
-   * Raises the shares of classes whose weight a private run would refuse. Probabilities stay
-   * calibrated, because they are corrected for the weights that training uses.
+   * Raises tiny class shares, because partners refuse very uneven class weights as a privacy risk.
+   * Probabilities stay calibrated, because they are corrected for the weights that training uses.
    */
   private static DataSpec withAllowedShares(DataSpec spec, RunDraft draft) {
     if (spec.shares().isEmpty() || !draft.isPrivate() || draft.hasDifferentialPrivacy()) {
       return spec;
     }
-    // One less leaves room for the rounding.
+    // Stay one below the allowed ratio, to leave room for rounding.
     double least =
         Moments.rounded(Collections.max(spec.shares()) / (DisclosureLimits.MAX_UNEVEN - 1), 3);
     return spec.with(
         spec.classes(), spec.shares().stream().map(share -> Math.max(share, least)).toList());
   }
 
-  /** Adds how frequent the classes are, in the order that the draft gives, if it does. */
+  /** Adds the class frequencies, in the order of the user's list of classes if there is one. */
   private static DataSpec described(DataSpec spec, Dataset data, RunDraft draft) {
     List<String> named = draft.given().data("classes").classes();
     boolean wantsShares = draft.given().get(CLASS_WEIGHTS).orElse(false);
     if (named.isEmpty() && spec.areNumbered() && spec.columns().isEmpty() && !wantsShares) {
-      // Papers' runs on MNIST and the like are repeated without class weights.
+      // Benchmarks such as MNIST get no class weights, so that results match the papers.
       return spec.with(List.of(), List.of());
     }
     if (spec.target().isPresent() || (named.isEmpty() && !spec.shares().isEmpty())) {
@@ -200,7 +206,10 @@ public final class DataDefaults {
             : data.shares(classes));
   }
 
-  /** Plans the histograms that turn a table's schema into its preprocessing. */
+  /**
+   * Plans a preceding run that collects histograms from all agents, to derive a table's
+   * preprocessing.
+   */
   private static void askAgents(RunDraft draft, Dataset table, DataSpec wanted) {
     boolean isOperator = draft.facts().simulation().isEmpty();
     List<String> lost =
@@ -249,7 +258,7 @@ public final class DataDefaults {
     }
   }
 
-  /** The column with the classes, if the user names it, or the model to continue. */
+  /** The label column, if the user's settings or model file name it. */
   public static Optional<String> label(Overrides given) {
     return given.get(LABEL).or(() -> NetworkFile.preparation(given).flatMap(DataSpec::label));
   }
@@ -290,7 +299,10 @@ public final class DataDefaults {
                 .orElse(data));
   }
 
-  /** With larger images, LeNet-5's first linear layer grows until it learns them by heart. */
+  /**
+   * The default input size for photos. They are scaled down for LeNet-5, whose first linear layer
+   * would otherwise be large enough to memorise them.
+   */
   private static Optional<Shape> defaultInput(Dataset data, Overrides given) {
     if (takesMobileNet(data, given)) {
       return Optional.of(PhotoStart.of(given).input());
@@ -305,7 +317,7 @@ public final class DataDefaults {
         : Optional.empty();
   }
 
-  /** What the user's network takes; empty if the data decides it. */
+  /** The input shape that the user's network or settings fix; empty if the data decide it. */
   static Optional<Shape> input(Overrides given) {
     return NetworkFile.layers(given)
         .map(LayerStack::input)

@@ -36,8 +36,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Writes the values of a draft into a definition, and checks it. It chooses nothing. Mistakes are
- * thrown as a {@link UserError} with one line each.
+ * Builds a run's definition from the planner's draft, and validates it. It chooses no values.
+ * Mistakes are thrown as a {@link UserError} with one line each.
  */
 record DefinitionBuilder(RunDraft draft) {
 
@@ -69,7 +69,8 @@ record DefinitionBuilder(RunDraft draft) {
             "agents.participants is %d; it must be at least privacy.quorum, %d, or each round would wait for its deadline."
                 .formatted(asked, run.getPrivacy().getQuorum()));
       }
-      // Readers leave this out: they read definitions often, and keepers check every voucher.
+      // Check the partners' signatures on their agents' keys. The general validation skips this,
+      // because it runs often, and keepers check them anyway.
       Failures.throwIf(
           Voucher.fault(run, draft.facts().request().today()),
           fault -> error(TRUSTED_KEYS, TRUSTED_KEYS + ": " + fault));
@@ -90,7 +91,7 @@ record DefinitionBuilder(RunDraft draft) {
     }
     String other = PruneFl.NAME;
     if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
-      other = "iterative"; // PruneFL needs uploads, which noise does not cover
+      other = "iterative"; // PruneFL's importance scores are not differentially private
     }
     return "pruning.policy %s does not use %s; leave it out, or use --pruning %s."
         .formatted(policy, setting, other);
@@ -111,7 +112,7 @@ record DefinitionBuilder(RunDraft draft) {
     run.setPruning(new PruningPolicy());
     run.setEvaluation(new Evaluation());
     run.setEncoding(new Encodings());
-    // Columns that were written by hand have no ramps.
+    // Hand-written columns lack the piecewise-linear encoding that bounds their inputs.
     boolean wantsRamps =
         draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.validatesEachRound());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
@@ -158,14 +159,14 @@ record DefinitionBuilder(RunDraft draft) {
         return content instanceof Optional<?> optional ? optional.orElse(null) : content;
       }
     } catch (NumberFormatException _) {
-      // The allowed values say enough.
+      // The error below lists the allowed values.
     } catch (IllegalArgumentException | IllegalStateException e) {
       throw error(setting, setting + ": " + e.getMessage());
     }
     throw Overrides.error(List.of(draft.given().refusal(setting)));
   }
 
-  /** Gradient steps and a solved head rule each other out. */
+  /** Refuses gradient training for a last layer that is, or was, fitted in closed form. */
   private void checkSteps(TrainingRun run) {
     for (Setting<?> setting : Settings.ALL) {
       if (draft.solves() && setting.isIn("training") && draft.isChanged(setting, run)) {
@@ -194,7 +195,10 @@ record DefinitionBuilder(RunDraft draft) {
     }
   }
 
-  /** A run that is still pruning does not end early: its model would be too large. */
+  /**
+   * Refuses an early-stopping patience that could never apply, because a run does not stop while it
+   * is still pruning.
+   */
   private void checkPatience(TrainingRun run, MaskPolicy policy) {
     int patience = draft.given().get(EVALUATION_PATIENCE).orElse(0);
     int left = run.getRounds() - 1 - policy.lastPruning(run);

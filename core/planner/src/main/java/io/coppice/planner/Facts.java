@@ -20,7 +20,7 @@ import java.util.Optional;
  * What the {@link RunPlanner} knows besides the user's settings. Commands gather these facts, and
  * choose nothing themselves.
  *
- * @param members empty without a coalition
+ * @param members empty unless partners were invited to a host
  * @param histograms empty until the {@linkplain Plan#statistics statistics} have run
  * @param simulation empty unless one process plays all agents
  * @param rivalDensity in a comparison, PruneFL's final density if this run needs a density
@@ -37,10 +37,11 @@ public record Facts(
   /**
    * What the user asks for, and when.
    *
-   * @param today in UTC; vouchers must still hold then
+   * @param today in UTC; the partners' signatures on their agents' keys must be valid on this day
    * @param people in the data of all partners, roughly
    * @param command the words after {@code coppice}, so that a refusal can show them with a change
-   * @param withoutNoise the command for a run without noise, which cannot continue one with noise
+   * @param withoutNoise the command for a run without differential privacy, which cannot continue
+   *     one with it
    */
   public record Request(
       Purpose purpose,
@@ -63,7 +64,7 @@ public record Facts(
    * @param partners those who have joined, sorted by name
    * @param agents theirs, sorted by id
    * @param missing the names of those who are only invited
-   * @param terms by name, of those who have told theirs
+   * @param terms their requirements for differential privacy, by name, as far as reported
    */
   public record Members(
       List<Partner> partners,
@@ -76,10 +77,12 @@ public record Facts(
   }
 
   /**
-   * The series that a run continues.
+   * The earlier runs from which a run is retrained.
    *
-   * @param latest gives the settings, even if its model is skipped: its privacy must not get lost
-   * @param source gives the model, which has this mask after the round of the link
+   * @param latest gives the settings, even if its model is skipped: its privacy settings must carry
+   *     over
+   * @param source gives the initial model, which has {@code mask} after the round that {@code link}
+   *     names
    * @param classes in the newest data; unknown ones are added, unless the user names all
    */
   public record Previous(

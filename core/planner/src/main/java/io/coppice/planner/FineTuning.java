@@ -20,14 +20,16 @@ import io.coppice.schemas.TrainingRun;
 import java.util.List;
 
 /**
- * Smaller default steps for a trained model. The usual ones suit random weights: with them, Adam
- * overshoots, and the model first loses accuracy.
+ * Lowers the default learning rates when a trained model is fine-tuned. The usual rates suit random
+ * weights; here they make Adam overshoot, so that the model first loses accuracy.
  */
 final class FineTuning {
 
   private static final String REASON = "the model is trained already";
 
-  /** They are for Adam. A series that has values of its own gets none of them. */
+  /**
+   * The rates for fine-tuning with FedAdam. None applies if a run inherits any of these settings.
+   */
   static final List<Choice<?>> DEFAULTS =
       List.of(
           new Choice<>(LEARNING_RATE, 0.02, REASON),
@@ -36,7 +38,10 @@ final class FineTuning {
 
   private FineTuning() {}
 
-  /** A model that gets new classes or is cut has much to learn, and keeps the usual steps. */
+  /**
+   * Applies the lower rates, unless the model gets new classes or is pruned, and so has much to
+   * relearn.
+   */
   static void choose(RunDraft draft) {
     boolean isChosen =
         DEFAULTS.stream()
@@ -61,7 +66,10 @@ final class FineTuning {
     }
   }
 
-  /** Whether a run has no other steps than these or the usual ones, so it hands none down. */
+  /**
+   * Whether a run's optimiser and learning rates are all defaults, so that retraining need not
+   * inherit them.
+   */
   static boolean hasNoOwnSteps(TrainingRun run) {
     return suits(run)
         && DEFAULTS.stream()
@@ -75,7 +83,9 @@ final class FineTuning {
         && Settings.beginsWithConvolution(run);
   }
 
-  /** Whether a run has exported the model's file. Other files do not say if they are trained. */
+  /**
+   * Whether Coppice has exported the model's file. Other files do not say whether they are trained.
+   */
   static boolean isExported(TrainingRun run) {
     return ImportedNetwork.layers(run.getModel())
         .filter(network -> network.metadata().containsKey(OnnxFile.RUN))

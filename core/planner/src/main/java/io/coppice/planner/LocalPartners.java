@@ -21,18 +21,20 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
-/** The partners of a private run that is only a trial. */
+/** Makes up the partners for a demo of secure aggregation on one machine. */
 public final class LocalPartners {
 
-  /** As few as a private run may have. */
+  /** Three partners, the minimum for secure aggregation. */
   public static final List<String> NAMES = List.of("partner-a", "partner-b", "partner-c");
 
-  /** Always the same, so that the definition of a trial is. */
+  /**
+   * The expiry date of the agents' keys. It is fixed, so that a demo's definition is reproducible.
+   */
   private static final LocalDate UNTIL = LocalDate.of(2999, 12, 31);
 
   private LocalPartners() {}
 
-  /** Id of an agent. Ids sort like places. */
+  /** An agent's id. The number is padded with zeros, so that ids sort numerically. */
   public static String agentId(int place, int agents) {
     int digits = String.valueOf(agents - 1).length();
     return String.format(Locale.ROOT, "agent-%0" + digits + "d", place);
@@ -49,7 +51,7 @@ public final class LocalPartners {
     return of(agentIds(count), IntStream.range(0, count).mapToObj(name).toList(), keys);
   }
 
-  /** A coalition whose agents belong to the partners in turn. */
+  /** Assigns the agents to the partners round-robin. */
   public static Facts.Members of(
       List<String> agents, List<String> names, Function<String, KeyPair> keys) {
     Function<String, ByteBuffer> publicKey =
@@ -68,8 +70,8 @@ public final class LocalPartners {
   }
 
   /**
-   * A copy of settings that names the partners of {@link #NAMES}, as the files of a cluster without
-   * a coalition do.
+   * A copy of the settings that lists the partners of {@link #NAMES} and their agents' keys, as a
+   * hand-written run file would.
    */
   public static Overrides join(Overrides given, Function<String, KeyPair> keys) {
     Facts.Members members = of(agentIds(given.get(AGENTS).orElse(DEFAULT_AGENTS)), NAMES, keys);

@@ -15,7 +15,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** What the user's ONNX file says, before the draft that names it is complete. */
+/** Inspects the user's ONNX file while a run is still being planned. */
 final class NetworkFile {
 
   private NetworkFile() {}
@@ -45,7 +45,7 @@ final class NetworkFile {
         .map(Architecture::stack);
   }
 
-  /** A model that was exported from a run knows its columns and classes. */
+  /** The preprocessing that is stored in a model exported by Coppice; empty for other files. */
   static Optional<DataSpec> preparation(Overrides given) {
     try {
       return path(given).flatMap(OnnxNetwork::preparation);
@@ -67,8 +67,8 @@ final class NetworkFile {
   }
 
   /**
-   * Whether the user's network divides its input by far more than any deviation of pixels from 0 to
-   * 1. It then expects them from 0 to 255, as Keras' Rescaling does.
+   * Whether the user's network expects pixels from 0 to 255. The sign is that it first divides by
+   * more than ten, as with Keras' Rescaling.
    */
   static boolean expectsBytes(Overrides given) {
     double factor = 1;

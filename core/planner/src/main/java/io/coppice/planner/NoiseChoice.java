@@ -27,11 +27,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Chooses {@code privacy.epsilon} from what the partners require and have left. It never plans to
- * spend more than half of a budget on one run; only the operator's {@code --epsilon} does that.
+ * Chooses {@code privacy.epsilon} from the partners' requirements and remaining privacy budgets. It
+ * never plans to spend more than half of a budget on one run; only the operator's {@code --epsilon}
+ * does that.
  *
- * @param partners the terms of those who have told theirs, by name
- * @param keepers how many add noise
+ * @param partners the terms that they have reported, by name
+ * @param keepers the number of partners that each add privacy noise to the sums
  * @param request has the commands that a refusal suggests
  */
 public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.Request request) {
@@ -39,8 +40,8 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   private static final double MIN_EPSILON = 0.5;
 
   /**
-   * People per deviation of the noise from which a model is useful, and from which it loses little.
-   * Both are estimates from simulations on four tables.
+   * The people needed per unit of noise, sqrt(keepers) / mu: for a useful model, and for one that
+   * loses little accuracy. Both are estimates from simulations on four tables.
    */
   private static final double USEFUL = 450;
 
@@ -52,9 +53,11 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   }
 
   /**
-   * Chooses an epsilon, if a partner or the series requires one and the operator has given none.
+   * Chooses an epsilon, if a partner or the earlier run requires one and the operator has given
+   * none.
    *
-   * @throws UserError with the ways on, if no run with noise would be useful or affordable
+   * @throws UserError that lists alternatives, if no run with differential privacy would be useful
+   *     or affordable
    */
   static void choose(RunDraft draft) {
     if (!draft.is(PRIVACY, false)) {
@@ -63,9 +66,9 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   }
 
   /**
-   * Chooses the epsilon of histograms before a training without noise. If a partner pays for them,
-   * it is a quarter of the smallest budget. It ignores what is spent, so that a repeated command
-   * finds the same run.
+   * Chooses the epsilon of the histograms that precede a training without differential privacy. If
+   * any partner's budget is charged for them, they take a quarter of the smallest one. Spent budget
+   * is ignored, so that repeating the command plans the same run.
    */
   static void chooseBeforeNoiselessTraining(RunDraft histograms) {
     NoiseChoice choice = of(histograms.facts(), 0);
@@ -133,7 +136,10 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
     }
   }
 
-  /** A quarter of the smallest budget, or half of it for few people. */
+  /**
+   * The epsilon that uses a quarter of the smallest privacy budget, or half if the data have few
+   * people.
+   */
   private double forPeople(Optional<Integer> people) {
     double quarter = Math.max(MIN_EPSILON, epsilonOf(muSquared(smallestLimit()) / 4));
     double half = Math.max(MIN_EPSILON, epsilonOf(muSquared(smallestLimit()) / 2));
@@ -142,8 +148,8 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   }
 
   /**
-   * Refuses a run whose noise would drown the people that the histograms have counted. An operator
-   * who gives epsilon or their number gets only a warning.
+   * Refuses a run if the histograms have counted too few people to learn despite the privacy noise.
+   * If the operator has given epsilon or the number of people, it only warns.
    */
   static void checkCountedPeople(RunDraft draft, TrainingRun run, boolean isEpsilonGiven) {
     Facts facts = draft.facts();
@@ -176,7 +182,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
             .formatted(Figures.count(people), text(epsilon), Figures.count(least)));
   }
 
-  /** Rounded to two digits, because it is an estimate. */
+  /** Estimates how many people a run with this epsilon needs, to two significant digits. */
   private long minPeople(double perDeviation, double epsilon) {
     double people = perDeviation * Math.sqrt(keepers / muSquared(epsilon));
     return Math.round(Double.parseDouble(Notation.plain(people, 2)));
@@ -209,7 +215,10 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
         .collect(Collectors.joining(" ", Shell.coppice() + " ", ""));
   }
 
-  /** Returns the partners' terms after a run that all of them have paid, such as statistics. */
+  /**
+   * Returns the partners' terms after a run that is charged to all their budgets, such as
+   * statistics.
+   */
   private NoiseChoice after(double muSquared) {
     Map<String, NoiseTerms> later = new TreeMap<>(partners);
     later.replaceAll(
@@ -256,7 +265,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
     return (long) (left(terms) / muSquared(epsilon));
   }
 
-  /** The square of mu that all partners can still afford. */
+  /** The smallest remaining privacy budget, as mu squared of Gaussian differential privacy. */
   private double left() {
     return partners.values().stream()
         .mapToDouble(NoiseChoice::left)
@@ -276,7 +285,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
         .reduce(NoiseTerms.DEFAULT_LIMIT, Math::min);
   }
 
-  /** Rounded down to a tenth. */
+  /** Converts mu squared to epsilon, rounded down to a tenth. */
   private static double epsilonOf(double muSquared) {
     return Double.isFinite(muSquared)
         ? Math.floor(10 * epsilon(muSquared, DELTA) + 1e-9) / 10

@@ -34,16 +34,19 @@ import java.util.Set;
 
 /**
  * How a table is learnt under differential privacy: noisy histograms first, and then a small
- * network. Both runs share the epsilon of the operator's draft.
+ * network. Both runs share the epsilon that was planned for the whole.
  */
 public final class NoiseDefaults {
 
   static final String SHALLOW = "shallow";
 
-  /** Wider networks need the smaller steps of plain DP-SGD. */
+  /** The networks that these defaults suit. Wider ones need the smaller steps of plain DP-SGD. */
   private static final Set<String> SMALL = Set.of("logistic", SHALLOW, Architecture.TABULAR);
 
-  /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
+  /**
+   * The people needed per unit of noise for a hidden layer. With fewer, logistic regression is
+   * used.
+   */
   private static final int FOR_HIDDEN_LAYER = 1000;
 
   private static final double MIN_EPSILON = 0.1;
@@ -79,7 +82,10 @@ public final class NoiseDefaults {
     }
   }
 
-  /** Whether a run with noise can afford histograms of a table. */
+  /**
+   * Whether histograms are possible: the samples are single rows, and epsilon is large enough to
+   * share.
+   */
   static boolean allowHistograms(RunDraft draft, Dataset table) {
     return table.kind() == DataKind.TABLE && epsilonOfHistograms(draft) >= MIN_EPSILON;
   }
@@ -110,8 +116,8 @@ public final class NoiseDefaults {
   }
 
   /**
-   * Gives the last rounds to validation and calibration. A series that began without them stays so,
-   * because its model knows all rows.
+   * Reserves the last rounds for validation and calibration. Retraining gets no validation if the
+   * earlier run had none, because its model has seen all rows.
    */
   static void chooseMeasuring(RunDraft draft) {
     if (!draft.hasDifferentialPrivacy()) {
@@ -159,8 +165,8 @@ public final class NoiseDefaults {
   }
 
   /**
-   * Defaults for a run with noise that continues an earlier one. Budgets may leave only few people,
-   * so its steps are so small that a sum of pure noise does little harm.
+   * Defaults for retraining with differential privacy. Few people may have privacy budget left, so
+   * the steps are small enough that pure noise does little harm.
    */
   static void continuing(RunDraft draft, TrainingPlan earlier) {
     TrainingRun run = earlier.definition();
@@ -185,7 +191,8 @@ public final class NoiseDefaults {
   }
 
   /**
-   * The epsilon that the operator chose for a run with noise, before histograms took their part.
+   * The epsilon that the operator chose for a run with differential privacy, before histograms took
+   * their part.
    */
   public static double totalEpsilon(TrainingRun run) {
     double total =

@@ -44,10 +44,10 @@ import java.util.stream.Stream;
  */
 public final class Overrides {
 
-  /** Unknown settings that are named; nobody reads thousands. */
+  /** The most unknown settings that an error message lists. */
   private static final int MAX_PROBLEMS = 20;
 
-  /** A key of files, but no setting: it never reaches the log. */
+  /** A key that run files may have, but that is not stored in the run's definition. */
   private static final String ORIGIN = "data.origin";
 
   /**
@@ -71,7 +71,9 @@ public final class Overrides {
 
   private Optional<Path> fileFromRows = Optional.empty();
 
-  /** Files that were read. Copies share them, because large networks take time. */
+  /**
+   * Caches the network files. Copies of this object share it, because large networks load slowly.
+   */
   private Map<Path, Backbone> backbones = new HashMap<>();
 
   /**
@@ -151,7 +153,7 @@ public final class Overrides {
     try {
       value = Optional.ofNullable(setting.type().parser().apply(text));
     } catch (NumberFormatException _) {
-      // The allowed values say enough.
+      // The default message lists the allowed values.
     } catch (IllegalArgumentException | IllegalStateException e) {
       mistake = source.place() + setting + ": " + e.getMessage();
     }
@@ -206,7 +208,10 @@ public final class Overrides {
         .with(POLICY, name);
   }
 
-  /** A copy for a private run without noise, whose rounds need all partners. */
+  /**
+   * A copy for secure aggregation without differential privacy, where each round needs all
+   * partners.
+   */
   public Overrides withoutNoise() {
     Set<Setting<?>> needNoise = Set.of(EPSILON, Settings.PARTNER_QUORUM, Settings.PARTNER_PATIENCE);
     return only(setting -> !needNoise.contains(setting)).with(PRIVACY, true);
@@ -256,14 +261,14 @@ public final class Overrides {
     return runId.map(source -> RunFile.text(source.json()));
   }
 
-  /** The budget that the user has stated; it has no limit if there is none. */
+  /** The user's limits on the model's size and multiplications; unlimited by default. */
   public DeviceBudget budget() {
     return new DeviceBudget(
         get(Settings.MAX_SIZE).orElse(DeviceBudget.UNLIMITED),
         get(Settings.MAX_MACS).orElse(DeviceBudget.UNLIMITED));
   }
 
-  /** Whether the user asks for a private run. */
+  /** Whether the user asks for secure aggregation. */
   public boolean isPrivate() {
     return get(PRIVACY).orElse(hasDifferentialPrivacy());
   }
@@ -334,7 +339,8 @@ public final class Overrides {
   }
 
   /**
-   * What the user gives for one part of the group data, such as pictures; nothing if it is wrong.
+   * The user's settings under {@code data.PART}, such as {@code data.pictures}; an empty spec if
+   * they are invalid.
    */
   DataSpec data(String part) {
     try {

@@ -15,15 +15,18 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The MobileNet that photos start from, and its input. A budget gets a short network that is a
- * little too large, because deep cuts lose more accuracy.
+ * Chooses the pretrained MobileNet and the input size for photos. Under device limits, it takes a
+ * truncated network that is only a little too large, because heavy pruning loses more accuracy.
  */
 record PhotoStart(MobileNet network, Shape input) {
 
-  /** More pixels than the last of these gained nothing. */
+  /** The candidate side lengths in pixels. Larger inputs did not improve accuracy. */
   private static final int[] SIDES = {48, 64, 80};
 
-  /** The classes are not known yet, so a dense start leaves room for a head with so many. */
+  /**
+   * The number of classes assumed for sizing an unpruned network, because the real one is not known
+   * yet.
+   */
   private static final int CLASSES = 20;
 
   /** Room for the parts of a file that are not weights. */
@@ -39,7 +42,10 @@ record PhotoStart(MobileNet network, Shape input) {
         network, DataDefaults.input(given).orElseGet(() -> input(network, budget)));
   }
 
-  /** The widest short network that fits uncut, with the most pixels; or else the smallest one. */
+  /**
+   * The widest truncated network that fits unpruned, with the largest input; or else the smallest
+   * one.
+   */
   private static PhotoStart dense(DeviceBudget budget, Optional<Shape> input) {
     List<PhotoStart> starts =
         Stream.of(MobileNet.SHORT_025, MobileNet.SHORT_050, MobileNet.SHORT_075)
@@ -71,7 +77,10 @@ record PhotoStart(MobileNet network, Shape input) {
         : MobileNet.SHORT_075;
   }
 
-  /** The smallest square at which a cut to the size alone leaves too many multiplications. */
+  /**
+   * The smallest input that still exceeds the multiplication limit after pruning to the size limit,
+   * so that both limits are used up. If none does, the largest.
+   */
   private static Shape input(MobileNet network, DeviceBudget budget) {
     if (!budget.isSet()) {
       return MobileNet.DEFAULT_INPUT;
@@ -88,7 +97,8 @@ record PhotoStart(MobileNet network, Shape input) {
   }
 
   /**
-   * A cut to a share of the weights leaves about that share to the power 2/3, unless it is deep.
+   * Estimates the multiplications after pruning to the size limit. Keeping a share s of the weights
+   * keeps about s^(2/3) of them, unless s is small.
    */
   private static double multiplications(MobileNet network, int side, DeviceBudget budget) {
     LayerStack stack = network.withoutWeights(square(side)).withHead(2).stack();

@@ -20,8 +20,8 @@ import java.util.function.Supplier;
 /**
  * What the {@link RunPlanner} has decided.
  *
- * @param definition valid, but without id and time. In a series, its initial weights are still
- *     zeros
+ * @param definition valid, but without id and time. For retraining, its initial weights are
+ *     placeholder zeros
  * @param statistics a run that must come first. Its result is a fact for the next plan; until then,
  *     the definition follows from the operator's data alone
  * @param reasons one for each setting that has a value

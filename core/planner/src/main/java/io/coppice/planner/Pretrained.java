@@ -28,15 +28,15 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The pretrained network of a draft, with a new head: MobileNet, or a user's network for images.
+ * Plans transfer learning for images: a new classification head on MobileNet, or on the user's
+ * network.
  */
 final class Pretrained {
 
   private Pretrained() {}
 
   /**
-   * Reads the user's network, or gives a pretrained one a new head, which is solved instead of
-   * trained.
+   * Reads the user's network, or gives a pretrained one a new head, which is fitted in closed form.
    */
   static void choose(RunDraft draft) {
     if (hasNewHead(draft) || isSolved(draft)) {
@@ -72,7 +72,10 @@ final class Pretrained {
     return isMobileNet(draft) || unfitFile(draft).isPresent();
   }
 
-  /** Whether a draft starts from the makers' weights. A run that continues has its own. */
+  /**
+   * Whether a run starts from Google's pretrained weights. Retraining starts from the earlier
+   * model.
+   */
   private static boolean isMobileNet(RunDraft draft) {
     return !draft.continues() && isMobileNet(draft.given(), draft.get(NETWORK));
   }
@@ -94,7 +97,10 @@ final class Pretrained {
     return NetworkFile.backbone(draft.given()).filter(Backbone::hasAddedHead).isPresent();
   }
 
-  /** Whether the user's network has no channels to spare, or has lost them in an earlier run. */
+  /**
+   * Whether the user's network is left unpruned: it has no wide layers, or an earlier run has
+   * produced it.
+   */
   static boolean staysWhole(RunDraft draft) {
     return isSolved(draft)
         || NetworkFile.layers(draft.given())
@@ -164,7 +170,7 @@ final class Pretrained {
     return network.of(bytes, start.input());
   }
 
-  /** What a person should know about a new head. */
+  /** A note for the user on which network gets a new head, and how it sees the images. */
   static Optional<String> note(RunDraft draft) {
     String head = "a new head for %d classes.".formatted(classes(draft).size());
     if (isMobileNet(draft)) {
@@ -190,7 +196,10 @@ final class Pretrained {
                         aboutPixels(draft.data().scaling())));
   }
 
-  /** A file does not say what it was trained with, and a wrong guess only lowers the accuracy. */
+  /**
+   * Tells the user how pixels are scaled. A model's file does not state that, and a wrong guess
+   * would silently lower the accuracy.
+   */
   private static String aboutPixels(PixelScaling scaling) {
     String sentence = " Pixels %s; data.means and data.deviations change that.";
     if (scaling.equals(PixelScaling.IMAGENET)) {
@@ -203,7 +212,7 @@ final class Pretrained {
     return areBytes ? sentence.formatted("go from 0 to 255") : "";
   }
 
-  /** Says how much of the user's network a cut cannot reach. */
+  /** Tells the user how many layers of their network channel pruning can shrink. */
   static Optional<String> wholeLayers(RunDraft draft) {
     Optional<LayerStack> layers = NetworkFile.layers(draft.given());
     if (layers.isEmpty() || !draft.solves() || isSolved(draft)) {

@@ -32,19 +32,22 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * How a private run, or one on small data, prunes by default. It cuts whole units, because that
- * reads only public sums, and shrinks updates and exported files alike. docs/policies.md has the
- * figures.
+ * Chooses the default pruning for secure aggregation and for small data. It removes ("cuts") whole
+ * neurons and channels ("units"), because that needs only the published aggregates, and shrinks
+ * both updates and exported files. docs/policies.md has the measurements.
  */
 final class PruningDefaults {
 
   /** Pruning that saves less than this share is not worth it. */
   private static final double MIN_SAVING = 0.15;
 
-  /** With its defaults, PruneFL earns back a private run's uploads of importance by then. */
+  /**
+   * From this many rounds on, PruneFL saves more traffic than uploading its importance scores
+   * costs.
+   */
   static final int PRUNEFL_ROUNDS = 100;
 
-  /** With more classes, a table's network first has to find out which neurons it needs. */
+  /** With more classes, a tabular network must train for a while before it is pruned. */
   private static final int FEW_CLASSES = 5;
 
   static final int MANY_CLASSES = 10;
@@ -98,7 +101,7 @@ final class PruningDefaults {
   }
 
   /**
-   * The policy, and then its settings.
+   * The default pruning policy as the first choice, followed by its settings.
    *
    * @param run has its data, network and rounds
    */
@@ -126,7 +129,7 @@ final class PruningDefaults {
   }
 
   /**
-   * Like {@link #of}, under a budget.
+   * Like {@link #of}, under limits on the model's size or multiplications.
    *
    * @param start the units that the run begins with
    */
@@ -193,7 +196,7 @@ final class PruningDefaults {
     return new Choice<>(SHARE, 0.25, "a quarter of the network is usually enough");
   }
 
-  /** On a thin link, each round before the cut takes minutes. */
+  /** Whether a network is so large that each unpruned round takes minutes on a slow link. */
   private static boolean isLarge(Architecture network) {
     return network.layout().prunableSize() > 1_000_000;
   }
@@ -208,7 +211,10 @@ final class PruningDefaults {
         : none(reason + ", and the run is too short for prunefl");
   }
 
-  /** Says so if PruneFL cannot pay in a run, even if each decision removes all that it may. */
+  /**
+   * Warns if a run is too short for PruneFL to save much traffic, even at its fastest rate of
+   * pruning.
+   */
   static Optional<Diagnostic> tooShort(TrainingPlan run) {
     PruningPolicy pruning = run.definition().getPruning();
     if (!pruning.getPolicy().equals(PruneFl.NAME) || run.firstRound() < 0) {
@@ -219,7 +225,7 @@ final class PruningDefaults {
             / LogTensors.encoding(run.encoding(ShardKind.DELTA)).bytesPerValue();
     int rounds = run.definition().getRounds();
     double density = 1;
-    double upload = 0; // in rounds without pruning
+    double upload = 0; // in units of one unpruned update
     for (int round = 0; round < rounds; round++) {
       upload += density;
       if (run.uploadsImportanceIn(round)) {

@@ -14,13 +14,13 @@ import io.coppice.schemas.TrainingRun;
 
 /** What a run is planned for. Some commands have defaults of their own. */
 public enum Purpose {
-  /** A run on a cluster, which is private unless the operator says otherwise. */
+  /** A run on a cluster, which uses secure aggregation unless the operator says otherwise. */
   OPERATOR,
-  /** A run on one machine, which is open unless the user says otherwise. */
+  /** A run on one machine, without secure aggregation unless the user asks for it. */
   EXPERIMENT,
   /**
-   * The demo with its default settings. Only it is short: other settings may need many rounds
-   * before they gain.
+   * The demo with its default settings. Only it gets few rounds, because other settings may need
+   * many.
    */
   FIRST_DEMO,
   /** The demo on the bundled digits, with other settings. */
@@ -31,7 +31,9 @@ public enum Purpose {
   /** A definition to check data with, never to run. Weights that would be downloaded are zeros. */
   CHECK;
 
-  /** The purpose of a demo on the bundled data. Any seed is still the first demo. */
+  /**
+   * The purpose of a demo on the bundled data. Changing only the seed keeps it {@link #FIRST_DEMO}.
+   */
   public static Purpose ofDemo(Overrides given) {
     TrainingRun first = RunPlanner.plan(new Overrides(), Facts.of(FIRST_DEMO)).definition();
     first.setAlgorithm(Algorithm.of(first).name());

@@ -31,8 +31,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The settings that decide how much the sums of a run without noise reveal: network, steps, batch,
- * rates, rounds, pruning and encoding. An owner is asked unless they are Coppice's defaults.
+ * The settings that decide how much the summed updates reveal without differential privacy:
+ * network, steps, batch, rates, rounds, pruning and encoding. A data owner must approve them unless
+ * they are Coppice's defaults.
  */
 public final class Recipe {
 
@@ -49,7 +50,7 @@ public final class Recipe {
   /**
    * The settings that {@code run start} would not choose by itself for such data, as values by key.
    *
-   * @param run private, and without differential privacy
+   * @param run with secure aggregation, and without differential privacy
    */
   public static Map<String, String> deviations(TrainingPlan run) {
 
@@ -73,7 +74,10 @@ public final class Recipe {
         .toList();
   }
 
-  /** Each ramp gets weights of its own, so finer ones split a sum into smaller groups of people. */
+  /**
+   * Reports a piecewise-linear encoding with unusually many bins. Each bin has its own weights, so
+   * finer bins reveal sums over smaller groups of people.
+   */
   private static Map<String, String> fineRamps(DataSpec spec) {
     int[] ramps =
         spec.columns().stream()
@@ -112,13 +116,13 @@ public final class Recipe {
       return true; // owners decide about its weights instead
     }
     if (setting.equals(Settings.MAX_PARAMETER_BYTES)) {
-      return true; // a narrower network shows less
+      return true; // a smaller network reveals less
     }
     if (setting.equals(Settings.WIDTH)) {
       return run.definition().getArchitecture().getWidth() <= Architecture.TABULAR_WIDTH;
     }
     if (setting.isIn("training") && run.algorithm().solvesHead()) {
-      return true; // it takes no steps
+      return true; // a closed-form fit ignores these settings
     }
     List<Choice<?>> chosen =
         choices.stream().filter(choice -> choice.setting().equals(setting)).toList();

@@ -37,7 +37,7 @@ import java.util.Set;
  * Plan.Origin} that has one.
  *
  * <p>A step may ask which value a setting has, but not whether the user has mentioned it. Otherwise
- * a setting with its planned value would change the run.
+ * explicitly setting a default value would change the run.
  */
 final class RunDraft {
 
@@ -59,7 +59,7 @@ final class RunDraft {
   private final Facts facts;
   private final Map<Setting<?>, Choice<?>> chosen = new HashMap<>();
 
-  /** The contents of an earlier definition's fields. */
+  /** The values inherited from the run that this one continues. */
   private final Map<Setting<?>, Object> inherited = new HashMap<>();
 
   private final List<Diagnostic> diagnostics = new ArrayList<>();
@@ -120,7 +120,7 @@ final class RunDraft {
     return find(setting, chosen.values()).map(Choice::value);
   }
 
-  /** Whether an earlier run has handed down a value, even if another one replaces it. */
+  /** Whether a value is inherited from an earlier run, even if another one overrides it. */
   boolean inherits(Setting<?> setting) {
     return inherited.containsKey(setting);
   }
@@ -161,7 +161,7 @@ final class RunDraft {
         .findFirst();
   }
 
-  /** The finished content of a field: an inherited one, or the network. */
+  /** A value that goes into the definition without conversion: an inherited one, or the network. */
   Optional<Object> content(Setting<?> setting) {
     return setting.equals(FILE)
         ? model.map(Object.class::cast)
@@ -200,7 +200,7 @@ final class RunDraft {
         .orElseGet(() -> Algorithm.byDefault(hasDifferentialPrivacy()));
   }
 
-  /** Whether the run solves a head instead of training. */
+  /** Whether the run fits only the last layer, in closed form instead of by gradient descent. */
   boolean solves() {
     return algorithm().solvesHead();
   }

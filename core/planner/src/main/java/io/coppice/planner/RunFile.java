@@ -134,7 +134,7 @@ final class RunFile {
         : value;
   }
 
-  /** Scalars stay as they were written. */
+  /** Converts YAML to JSON. Scalars stay strings, so that each setting can parse its own. */
   private static JsonNode json(Node node) {
     return switch (node) {
       case SequenceNode list -> {
@@ -161,7 +161,7 @@ final class RunFile {
       try {
         return json(new Yaml(PlainYaml.options()).compose(new StringReader(text)));
       } catch (YAMLException e) {
-        return TextNode.valueOf(text); // the setting says what it wants
+        return TextNode.valueOf(text); // the setting's parser reports the error
       }
     }
     return TextNode.valueOf(text);

@@ -49,8 +49,8 @@ public final class RunPlanner {
   /**
    * Plans a run. Neither argument changes.
    *
-   * @throws UserError with one line per mistake, or if the partners or their budgets allow no
-   *     useful run
+   * @throws UserError with one line per mistake, or if the partners or their privacy budgets allow
+   *     no useful run
    */
   public static Plan plan(Overrides given, Facts facts) {
     RunDraft draft = new RunDraft(given, facts);

@@ -62,7 +62,7 @@ public final class SettingsText {
     DataSpec data = run.dataSpec();
     String task =
         data.columns().isEmpty()
-            ? data.classes().isEmpty() || !run.hasLayers() // only its script knows the classes
+            ? data.classes().isEmpty() || !run.hasLayers() // only the user's script knows them
                 ? ""
                 : ", to tell " + data.classes().size() + " classes apart"
             : ", to predict '%s' from %s"

@@ -4,19 +4,25 @@ import static io.coppice.run.settings.Settings.SHARD_VALUES;
 
 import io.coppice.run.TrainingPlan;
 
-/** Cuts a small network into several shards, so that several aggregators share its sums. */
+/**
+ * Splits the updates of a small network into several blocks ("shards"), so that several aggregators
+ * can sum them in parallel.
+ */
 final class ShardDefaults {
 
-  /** Enough that several remain when pruning has removed most values. */
+  /** The most shards by default: enough that several remain after heavy pruning. */
   private static final int SHARDS = 8;
 
-  /** Each shard costs the coordinator a check per update. */
+  /** Runs with many agents get fewer, because the coordinator checks each shard of each update. */
   private static final int SHARDS_OF_LARGE_RUNS = 4;
 
-  /** Below this, a record costs more than the sum of its values. */
+  /** With fewer values per shard, handling its Kafka record takes longer than summing them. */
   private static final int MIN_VALUES = 7_680;
 
-  /** Encodings with few bits have a scale for each block. Whole blocks keep their results. */
+  /**
+   * Shards are multiples of the quantisation block, so that sharding does not change quantised
+   * values.
+   */
   private static final int BLOCK_VALUES = 256;
 
   private static final int MIN_AGENTS = 5;
@@ -33,7 +39,7 @@ final class ShardDefaults {
     } catch (IllegalArgumentException _) {
       return; // the validator will say what is wrong with the network
     }
-    // A small coalition has one aggregator, in its host, and its thin links count more.
+    // A few partners on one host have a single aggregator, so more shards would only add traffic.
     boolean isCluster =
         draft.facts().members().isEmpty()
             && run.definition().getParticipation().getExpectedAgents() >= MIN_AGENTS;

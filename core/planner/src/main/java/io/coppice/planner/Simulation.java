@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Data that one process shares among its agents.
+ * Describes the data of a simulated federation, which one process partitions among its agents.
  *
  * @param samples all of them, including those that were held out for tests
  * @param groups of samples that stay together; each agent needs one
@@ -28,7 +28,10 @@ import java.util.Optional;
  */
 public record Simulation(int samples, int groups, Map<String, int[]> sites, boolean hasThinLinks) {
 
-  /** More values are rather writers or devices, and too many agents for one process. */
+  /**
+   * A column with more values probably names writers or devices, which are too many to get an agent
+   * each.
+   */
   private static final int MAX_SITES = RunDefinition.LARGE_AGENTS - 1;
 
   /** Whether each site gets an agent by default. */
@@ -36,7 +39,7 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
     return !sites.isEmpty() && sites.size() <= MAX_SITES;
   }
 
-  /** Into how many shares the data are divided. */
+  /** The number of partitions of the data. */
   public int shares(Overrides given) {
     return given.get(AGENTS).orElseGet(() -> agents().value());
   }
@@ -87,7 +90,8 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
     }
     Optional<Facts.Members> members = draft.facts().members();
     if (draft.isPrivate() && sites.size() > DefinitionRules.MAX_KEEPERS && members.isPresent()) {
-      // A coalition of these sites has few keepers, even if they share ten agents here.
+      // Use as few keepers as a real federation of so many sites would, even if they share agents
+      // here.
       List<String> keepers = members.get().names().subList(0, CoalitionDefaults.DEFAULT_KEEPERS);
       draft.choose(Settings.KEEPERS, keepers, "as with so many partners");
     }
@@ -100,7 +104,7 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
               DefinitionRules.MIN_PARTNERS,
               shares));
     }
-    // With equal weights, two odd rows would count as much as a whole hospital.
+    // Weight by sample count, or a site with two rows would count as much as a whole hospital.
     List<String> tiny = sitesBelow(RareValueSuppression.MIN_COUNTED);
     if (hasSites() && !tiny.isEmpty() && !draft.isPrivate()) {
       draft.choose(UPDATE_WEIGHTS, UpdateWeights.SAMPLES, "tiny sites: " + DataSpec.listed(tiny));

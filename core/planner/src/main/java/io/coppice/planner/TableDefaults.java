@@ -21,8 +21,9 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Optional;
 
 /**
- * Chooses {@code fedavg-table} for a table without noise. Only another model or algorithm leaves
- * that recipe. The algorithm itself refuses other settings that it cannot honour.
+ * Chooses the algorithm {@code fedavg-table} for a table without differential privacy, unless the
+ * user names another model or algorithm. The algorithm itself refuses settings that it cannot
+ * honour.
  */
 final class TableDefaults {
 
@@ -40,8 +41,8 @@ final class TableDefaults {
   }
 
   /**
-   * Large steps overfit sooner, so the decay falls more slowly with the classes than {@link
-   * WeightDecay#ofClasses}.
+   * The factor on weight decay for this many classes. It falls more slowly than {@link
+   * WeightDecay#ofClasses}, because this algorithm's large steps overfit sooner.
    */
   static double decayOfClasses(int classes) {
     return 2.0 / Math.max(2, classes);
@@ -56,7 +57,10 @@ final class TableDefaults {
         .orElseGet(() -> draft.isPrivate() && hasRamps(draft.given()));
   }
 
-  /** As in the settings that {@code data check --definition} prints for single rows. */
+  /**
+   * Whether the user's settings describe single rows with piecewise-linear encoding, as {@code data
+   * check --definition} prints them.
+   */
   private static boolean hasRamps(Overrides given) {
     DataSpec columns = given.data("columns");
     return given.get(INPUT).stream().allMatch(shape -> shape.getLast() == 1)
@@ -71,7 +75,7 @@ final class TableDefaults {
         && given.get(NETWORK).stream().allMatch(Architecture.TABULAR::equals);
   }
 
-  /** Warns if a table gets an algorithm for any network instead of its own. */
+  /** Warns if the user's settings replace the algorithm tuned for tables by a general one. */
   static Optional<Diagnostic> leftRecipe(RunDraft draft) {
     boolean hasNoise = draft.hasDifferentialPrivacy();
     String own = hasNoise ? TableDpSgd.NAME : TrainingPlan.TABLE_ALGORITHM;
@@ -94,8 +98,8 @@ final class TableDefaults {
   }
 
   /**
-   * Whether a draft continues a series of {@code fedavg-table} with that algorithm. Any other run
-   * has trained on the held-out rows.
+   * Whether retraining can stay with {@code fedavg-table}. The earlier run must have used it, too,
+   * or it has trained on the validation rows.
    */
   static boolean continues(RunDraft draft) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();
@@ -105,7 +109,7 @@ final class TableDefaults {
   }
 
   /**
-   * Lets a run of such a series train longer if it adds many classes.
+   * Lets retraining run longer if it at least doubles the number of classes.
    *
    * @param outputs of the new network
    */
@@ -115,7 +119,7 @@ final class TableDefaults {
 
     int before = earlier.getArchitecture().getClasses();
     if (outputs >= 2 * before) {
-      // No statistics precede it, so the new classes are taken to be as large as the old ones.
+      // Retraining collects no statistics, so assume that new classes are as large as the old ones.
       String why = "there are many new classes";
       int ofAgent =
           Math.clamp(

@@ -45,10 +45,10 @@ public final class TrainingDefaults {
   /** Tables with fewer rows are small: few agents and rounds are enough. */
   static final int SMALL = 1000;
 
-  /** With fewer images, the agent that prunes first would learn its own by heart. */
+  /** With fewer images, initial pruning on a single agent would overfit that agent's data. */
   private static final int FEW_IMAGES = 10_000;
 
-  /** By the fewest samples per agent that get them. */
+  /** The batch size, by the minimum number of samples per agent. */
   private static final NavigableMap<Integer, Integer> BATCH_SIZES =
       new TreeMap<>(Map.of(0, 10, 100, 20, SMALL, 50, 20_000, 100));
 
@@ -58,14 +58,14 @@ public final class TrainingDefaults {
   static final int DEFAULT_ROUNDS = 50;
   private static final double LARGEST_DECAY = 0.03;
 
-  /** Pixels on each side. */
+  /** The longest side, in pixels, of images that suit the tiny network. */
   private static final int SMALL_IMAGE = 32;
 
   private TrainingDefaults() {}
 
   /**
-   * Whether this class has defaults for these data: tables, and few images. The others suit large
-   * sets of images.
+   * Whether this class has defaults for these data: tables, and few images. The general defaults
+   * suit large sets of images.
    *
    * @param samples of all agents
    */
@@ -73,7 +73,7 @@ public final class TrainingDefaults {
     return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
   }
 
-  /** Whether agents in one process get the same mix of classes: tables, and very few images. */
+  /** Whether a simulation partitions these data IID by default: tables, and very few images. */
   public static boolean areSharedEvenly(Dataset data, int samples) {
     return data.kind() != DataKind.IMAGES || samples < SMALL;
   }
@@ -131,14 +131,13 @@ public final class TrainingDefaults {
       draft.choose(WIDTH, 32, "the sums of a wider network show more of a small table");
     }
     if (draft.hasDifferentialPrivacy()) {
-      return; // its algorithm fixes the steps
+      return; // DP-SGD fixes batch and steps itself
     }
     int batch = batch(ofAgent);
     if (ofAgent < batch) {
       batch = Math.clamp(data.size() == 0 ? samples : data.size(), 1, batch);
     }
-    // A number to predict allows only half the step size, and each of many classes gets few
-    // samples.
+    // Regression allows only half the learning rate, and with many classes each has few samples.
     boolean learnsSlowly =
         data.target().isPresent() || data.classes() > PruningDefaults.MANY_CLASSES;
     int epochs = isTable && learnsSlowly ? 2 : 1;
@@ -158,8 +157,9 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Replaces LeNet-5 for small images, and under a budget. If LeNet-5 fits, it stays where there is
-   * pruning to show, and with noise, for which the tiny network has no measurements.
+   * Replaces LeNet-5 by the tiny network for small images, or under device limits. If LeNet-5 fits,
+   * it stays to demonstrate pruning, and with differential privacy, where the tiny network is
+   * untested.
    */
   static void chooseTiny(RunDraft draft) {
     Overrides given = draft.given();
@@ -203,7 +203,8 @@ public final class TrainingDefaults {
   }
 
   /**
-   * With the usual loss and steps, conv2 diverges. These are its authors' loss, and smaller steps.
+   * Gives conv2 the loss of PruneFL's authors and a lower learning rate, because it diverges
+   * otherwise.
    */
   static void chooseForConv2(RunDraft draft) {
     if (draft.is(NETWORK, "conv2")
@@ -234,8 +235,9 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Whether the planner may choose a run's value for its kind of data. A partner does not know how
-   * many rows the others have, so it accepts the choices for all sizes.
+   * Whether a setting's value could be a default for this kind of data, and so needs no extra
+   * consent. A partner does not know how many rows the others have, so the defaults for all sizes
+   * count.
    */
   static boolean mayChoose(TrainingPlan run, Setting<?> setting) {
     TrainingRun definition = run.definition();
@@ -264,7 +266,7 @@ public final class TrainingDefaults {
                     .replace(Architecture.TINY, "lenet5")
                     .equals(network(isTable, input.get(0), input.get(1), input.get(2))));
     boolean isFallback = !setting.isChanged(definition);
-    // Large sets of images keep the fallbacks.
+    // Large sets of images keep the general defaults.
     return isChosen.getOrDefault(setting, isFallback) || (isFallback && areImages);
   }
 
@@ -292,7 +294,7 @@ public final class TrainingDefaults {
     }
   }
 
-  /** Whether images are large enough for the usual network. */
+  /** Whether images are large enough for LeNet-5. */
   public static boolean fitsLenet(Dataset data) {
     return fitsLenet(data.channels(), data.height(), data.width());
   }
