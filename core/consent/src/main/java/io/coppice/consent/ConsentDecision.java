@@ -49,7 +49,7 @@ public sealed interface ConsentDecision {
    */
   record Objection(AbsenceReason reason, String sentence) {}
 
-  /** Empty if the partner takes part. */
+  /** Why the partner stays out; empty if it takes part. */
   default Optional<Objection> objection() {
     return switch (this) {
       case Join _ -> Optional.empty();

@@ -239,7 +239,7 @@ public record PartnerSets(List<Answer> answers) {
         .collect(Collectors.toSet());
   }
 
-  /** The names of partners, for people. */
+  /** The partners' names, sorted and joined for a message. */
   public static String names(Collection<Partner> partners) {
     return partners.stream().map(Partner::getName).sorted().collect(Collectors.joining(", "));
   }

@@ -32,7 +32,7 @@ final class PersonBudgets {
   /** The digests of the runs that were charged per person. */
   private final List<String> runs = new ArrayList<>();
 
-  /** By the hash of a person: positions in {@link #runs}. */
+  /** For each person's hash, the indices into {@link #runs} of the runs that used the person. */
   private final Map<String, BitSet> people = new LinkedHashMap<>();
 
   /**
@@ -70,7 +70,7 @@ final class PersonBudgets {
     String digest = run.digest();
     if (!runs.contains(digest)) {
       if (budget.hasSpent(run)) {
-        return Set.of(); // nobody knows who was in its earlier rounds
+        return Set.of(); // the record of who was in its earlier rounds is lost
       }
       runs.add(digest);
     }

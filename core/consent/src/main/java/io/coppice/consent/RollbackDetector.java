@@ -211,7 +211,7 @@ public final class RollbackDetector implements AutoCloseable {
     Map<Long, Map<Place, Long>> next = new HashMap<>();
     for (long time : List.of(RecordSource.END, newestTime + 1)) {
       Map<Place, Long> found = new HashMap<>(source.offsets(places, time));
-      found.values().removeIf(offset -> offset == 0); // it cannot fall, so it need not be asked for
+      found.values().removeIf(offset -> offset == 0); // an offset of 0 cannot fall
       places.retainAll(found.keySet());
       next.put(time, found);
     }
@@ -259,7 +259,7 @@ public final class RollbackDetector implements AutoCloseable {
         default -> {}
       }
     } catch (SerializationException e) {
-      // The followers of the run report it.
+      // The run's other readers report the malformed record.
     } catch (RuntimeException e) {
       reader.close();
       reader = null; // the rest of this poll is gone, and its seals would count as lost

@@ -291,7 +291,7 @@ public record RunConsent(Map<String, Entry> entries) {
         .orElse(List.of());
   }
 
-  /** Returns the settings that the question about a run names, as texts for people. */
+  /** Returns the settings that the question about a run names, as texts for the owner. */
   public List<String> unusualSettings(TrainingPlan run) {
     return entry(run)
         .map(

@@ -9,7 +9,7 @@ import java.security.PrivateKey;
 import java.util.Optional;
 
 /**
- * An agent or keeper, as it writes to the log of one run.
+ * The identity under which a partner's agent or keeper writes to Kafka in one run.
  *
  * @param key signs its statements
  */
@@ -22,7 +22,7 @@ public record RunMember(
   }
 
   /**
-   * Tells the operator whether it takes part, in a transaction of its own.
+   * Tells the operator whether this member takes part, in a transaction of its own.
    *
    * @param reason empty if it does
    */
@@ -32,7 +32,9 @@ public record RunMember(
     writer.commit();
   }
 
-  /** Tells the operator why it stays away. Call it only while it has no writer open. */
+  /**
+   * Tells the operator why this member refuses the run. Call it only while it has no writer open.
+   */
   public void decline(AbsenceReason reason) {
     try (TransactionalWriter writer = openWriter()) {
       tell(writer, Optional.of(reason));

@@ -31,7 +31,7 @@ public final class VerifiedLinks {
 
   private final Optional<PartnerHome> home;
 
-  /** By the digests of both definitions, because a rolled back log may reuse an id. */
+  /** The results so far, by the digests of both runs, because a rolled-back log may reuse an id. */
   private final Map<String, Verdict> verdicts = new HashMap<>();
 
   /**

@@ -63,7 +63,7 @@ public record Bounds(float low, float high) {
       lowest.add(person, -number);
     }
 
-    /** Empty with fewer than five people. */
+    /** The bounds; empty with fewer than five people. */
     Optional<Bounds> find() {
       if (highest.count < RareValueSuppression.MIN_PEOPLE) {
         return Optional.empty();
@@ -80,7 +80,7 @@ public record Bounds(float low, float high) {
     private final float[] values = new float[persons.length];
     private int count;
 
-    /** Index of the lowest of them. */
+    /** The index of the lowest of these five values. */
     private int least;
 
     void add(long person, float value) {

@@ -286,7 +286,7 @@ public final class Continuation {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
     if (isCut(run) && !draft.is(POLICY, UnitPruning.NAME)) {
-      dropped.add(RECONFIGURE_EVERY); // it means something else to other policies
+      dropped.add(RECONFIGURE_EVERY); // other policies interpret this interval differently
     }
     if (changes(draft, run, ROUNDS, EVALUATION_MODE)) {
       dropped.add(EVALUATION_PATIENCE);

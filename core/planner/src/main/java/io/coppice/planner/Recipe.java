@@ -67,7 +67,7 @@ public final class Recipe {
     return found;
   }
 
-  /** Returns each deviation as a text for people, such as {@code training.batch 5000}. */
+  /** Returns each deviation as a text for the owner, such as {@code training.batch 5000}. */
   public static List<String> texts(Map<String, String> deviations) {
     return deviations.entrySet().stream()
         .map(entry -> entry.getKey() + " " + entry.getValue())
@@ -113,7 +113,7 @@ public final class Recipe {
   private static boolean isDefault(TrainingPlan run, Setting<?> setting, List<Choice<?>> choices) {
 
     if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
-      return true; // owners decide about its weights instead
+      return true; // owners approve an imported network by its weights instead
     }
     if (setting.equals(Settings.MAX_PARAMETER_BYTES)) {
       return true; // a smaller network reveals less

@@ -85,7 +85,7 @@ public final class PartnerNode implements AutoCloseable {
   private final AgentService agent;
   private final KeeperService keeper;
 
-  /** Empty if the partner has a trainer instead. */
+  /** The owner's data files; empty if the partner has a {@link Trainer} instead. */
   private final Optional<OwnFiles> files;
 
   /**

@@ -91,7 +91,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
     }
   }
 
-  /** Its size, without decoding it. */
+  /** The image's size, read without decoding its pixels. */
   Size size() throws UnusableException {
     if (part.isPresent()) {
       return part.get().size();

@@ -85,7 +85,7 @@ final class BoxFolders {
   }
 
   /**
-   * Empty if the folder has no label files with boxes.
+   * Reads the bounding boxes in a folder; empty if it has no label files with boxes.
    *
    * @throws DataFormatException if it has some, but they cannot be used
    */

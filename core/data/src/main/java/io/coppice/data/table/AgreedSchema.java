@@ -39,7 +39,7 @@ public record AgreedSchema(
   /**
    * What was inferred about one column.
    *
-   * @param options the owner's options that they depend on
+   * @param options the owner's options that the inference depends on
    * @param unique whether no value occurred twice
    * @param added whether the column came after the owner's consent
    * @param numbers cells with a number, in the last good export
@@ -166,7 +166,10 @@ public record AgreedSchema(
         });
   }
 
-  /** A warning if an export has lost many rows. It is still used, because they may be erased. */
+  /**
+   * A warning if an export has lost many rows. It is still used, because the rows may have been
+   * erased on purpose.
+   */
   public Optional<Diagnostic> shrinkageSince(AgreedSchema earlier) {
     if (rows >= (1 - MAX_LOST) * earlier.rows) {
       return Optional.empty();

@@ -101,7 +101,7 @@ public final class ChangeLog {
             "the column " + title,
             hasImages ? "" : " If it is a feature, add 'keep: [" + title + "]' to data.yaml.");
       }
-      // These may as well be features: a count of deleted lines, or a field of another table.
+      // Only a warning, because the column may be a feature, such as a count of deleted lines.
       notes.warnIf(
           (name.equalsIgnoreCase("deleted") || isDeletionMarker(name))
               && column.count(ChangeLog::meansDeleted) > 0,

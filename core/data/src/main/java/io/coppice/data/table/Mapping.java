@@ -52,7 +52,7 @@ public final class Mapping {
 
   private final Map<String, String> columns = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 
-  /** By the mapped title of their column. */
+  /** The mappings of categories, by the mapped name of their column. */
   private final Map<String, Map<String, String>> words =
       new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 

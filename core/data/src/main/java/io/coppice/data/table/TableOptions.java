@@ -253,7 +253,7 @@ public record TableOptions(
    * without a value.
    */
   private static Object asText(Node node) {
-    if (node.getTag().isSecondary()) { // such as !name, which would vanish
+    if (node.getTag().isSecondary()) { // a YAML tag such as !name, which would be dropped silently
       throw new YAMLException("tag");
     }
     return switch (node) {
@@ -308,7 +308,10 @@ public record TableOptions(
         earlier);
   }
 
-  /** Whether a directory has a mapping. Other tools have files of the same name. */
+  /**
+   * Whether a directory's data.yaml has a {@link Mapping}. False if it cannot be parsed, because
+   * other tools use the same file name.
+   */
   public static boolean hasMapping(Path directory) {
     try {
       return !in(directory, Optional.empty()).mapping.isEmpty();

@@ -51,7 +51,7 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
     return found.stream()
         .map(time -> time.withClockAmong(found))
         .filter(time -> Arrays.stream(time.times).distinct().limit(MIN_TIMES).count() == MIN_TIMES)
-        .filter(time -> time.isAbsolute || time.order() >= NEARLY_ALL) // otherwise a duration
+        .filter(time -> time.isAbsolute || time.order() >= NEARLY_ALL) // else it holds durations
         .max(Comparator.comparing(TimeColumn::isAbsolute).thenComparing(TimeColumn::order));
   }
 

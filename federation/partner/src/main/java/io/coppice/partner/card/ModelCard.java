@@ -199,7 +199,7 @@ public record ModelCard(
       return this;
     }
     ObjectNode changed = json.deepCopy().put(Rounding.BITS, rounded.precision().bits());
-    changed.remove(List.of("own", "joining", "secondsPerAnswer")); // figures of the exact model
+    changed.remove(List.of("own", "joining", "secondsPerAnswer")); // measured before quantisation
     return new ModelCard(
         rounded, changed, known, json.has(Rounding.BITS) ? exact : Optional.of(model));
   }
@@ -654,7 +654,7 @@ public record ModelCard(
               .forRounded(model.architecture().stack(), model.mask().appliedTo(model.parameters()))
               .toJson());
     } else {
-      WholeFile.delete(NoveltyDetector.beside(file)); // of the model that was there before
+      WholeFile.delete(NoveltyDetector.beside(file)); // it belonged to the replaced model
     }
     return page;
   }

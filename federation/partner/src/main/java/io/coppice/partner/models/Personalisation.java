@@ -50,8 +50,8 @@ import java.util.stream.IntStream;
 /**
  * The best model for one partner: the federated ("common") one, or one that is adapted to the
  * partner's data. On tables, that is an ensemble ("blend") with the partner's own models. On
- * photos, it is the common model with the partner's class shares. Nothing of it reaches the log.
- * Scores are NaN where the samples define none.
+ * photos, it is the common model with the partner's class shares. None of this leaves the partner's
+ * machine. Scores are NaN where the samples define none.
  *
  * @param metric the name of the scores
  * @param tested number of samples that the scores are from
@@ -60,8 +60,8 @@ import java.util.stream.IntStream;
  * @param alone score of the best model that the partner can train without the common one
  * @param common score of the common model
  * @param adapted score of the adapted model; NaN if there is none
- * @param kept score of the choice between the two. Each half of the samples is answered by the
- *     model that the other half chooses, so the choice does not flatter it
+ * @param kept score of the choice between the two. Each half of the samples is scored with the
+ *     model that the other half selects, to avoid selection bias
  * @param gain of that choice over the partner alone; empty if the samples are too few
  * @param adaptationGain of the adapted model over the common one; likewise
  * @param skipped why there is no adapted model
@@ -105,7 +105,7 @@ public record Personalisation(
             + " alike, so random rows would flatter them. If a column identifies people or machines,"
             + " write 'together: COLUMN' in data.yaml. Otherwise add such a column, or one with times.");
 
-    /** The reason and the remedy, for people. */
+    /** The reason and the remedy, for the owner. */
     public final String text;
 
     Skipped(String text) {
@@ -457,12 +457,12 @@ public record Personalisation(
     return lines;
   }
 
-  /** A score for people. */
+  /** Formats a score. */
   public static String text(double score) {
     return Double.isNaN(score) ? "-" : Figures.decimals(score, 3);
   }
 
-  /** A difference for people, such as {@code better (+0.012 to +0.040)}. */
+  /** Formats a difference in score, such as {@code better (+0.012 to +0.040)}. */
   public static String text(Optional<Interval> gain) {
     return gain.map(
             found -> format("%s (%+.3f to %+.3f)", verdict(found), found.low(), found.high()))

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * partner. Thread-safe.
  */
 /*
- * This is separate from consent to training. An owner may safely train from weights with a
+ * This is separate from consent to training. An owner may agree to train from weights with a
  * backdoor, but must not deploy the result, and no test on its data would find the backdoor.
  */
 public record Provenance(PartnerHome home, EventLog log) {
@@ -67,7 +67,7 @@ public record Provenance(PartnerHome home, EventLog log) {
    * @throws Violation if a record is wrong or missing
    */
   public Lineage.Replay replay(TrainingPlan run, int round) throws InterruptedException {
-    // Only round 0 shows that anybody has signed the initial model.
+    // The initial model has no signature of its own, so it is verified through round 0.
     Updates updates = round < 0 ? Updates.UNCONFIRMED : updates(run);
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
       return Lineage.replay(evidence, run, round, Optional.empty(), updates, 1);
@@ -109,7 +109,7 @@ public record Provenance(PartnerHome home, EventLog log) {
     if (stored.isPresent()) {
       return stored.get();
     }
-    if (isNameTaken) { // otherwise a forged first run would take over that series
+    if (isNameTaken) { // otherwise a forged run could replace the models of that name
       throw new UnverifiedException(
           "Run " + run.id() + " is not the run that began your series of this name.");
     }
@@ -151,7 +151,7 @@ public record Provenance(PartnerHome home, EventLog log) {
     if (home.isAmong(run.partners())
         && !isKeeper(run)
         && Lineage.isConfirmedByKeepers(log, run, earlier)) {
-      return Trust.KEEPERS; // the owner has agreed to rely on them
+      return Trust.KEEPERS; // the owner has agreed to trust these keepers
     }
     if (!isKeeper(earlier) && VerifiedLinks.isStored(home, run, earlier)) {
       return Trust.NOBODY; // the agent made the same check before it joined

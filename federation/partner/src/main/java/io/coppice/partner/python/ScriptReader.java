@@ -180,7 +180,7 @@ public final class ScriptReader {
     return switch (record) {
       case LedgerEntry entry -> (SpecificRecord) entry.getEvent();
       case MetricEntry entry -> (SpecificRecord) entry.getEvent();
-      // Its bitmaps are large.
+      // Leaves out the mask's bitmaps, which are large.
       case MaskPublished mask -> MaskPublished.newBuilder(mask).setLayers(List.of()).build();
       default -> record;
     };

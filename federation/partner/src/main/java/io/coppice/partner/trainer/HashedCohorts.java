@@ -35,7 +35,7 @@ final class HashedCohorts {
   private final PartnerHome home;
   private final CohortHistory history = new CohortHistory(MIN, Stream.of());
 
-  /** By number in the history: a hash, and which copy of that sample it is. */
+  /** Each sample's name by its number in the history: its hash, and a counter for duplicates. */
   private final Map<Integer, String> names = new HashMap<>();
 
   private final BitSet last = new BitSet();

@@ -148,7 +148,7 @@ public final class TrainerResult {
       return false;
     }
     if (weights.isPresent()) {
-      failure.ifPresent(this::sayOnce); // otherwise it is thrown
+      failure.ifPresent(this::sayOnce); // without weights, the failure is thrown instead
     }
     List<RunState> open = log.states(runs.stream().filter(this::isActive).toList());
     List<RunState> needing = open.stream().filter(this::needsPartner).toList();

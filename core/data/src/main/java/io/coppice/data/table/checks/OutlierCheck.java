@@ -113,7 +113,8 @@ public final class OutlierCheck {
     int[] far =
         IntStream.range(0, table.rows())
             .filter(row -> column.number(row) < usual.low() || column.number(row) > usual.high())
-            .filter(row -> !codes.contains(column.number(row))) // these get their own warning
+            // Missing-value codes get their own warning.
+            .filter(row -> !codes.contains(column.number(row)))
             .toArray();
     if (far.length > 0) {
       String where = column.name() + " (" + lines(far) + ")";

@@ -42,10 +42,10 @@ public final class RowReader {
   private final Map<String, Feature> alike = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
   private final Map<String, UnaryOperator<String>> translations = new HashMap<>();
 
-  /** Empty while no cell has shown the decimal mark. */
+  /** The decimal mark; empty until a cell has shown which one is used. */
   private Optional<Notation> notation = Optional.of(Notation.POINT);
 
-  /** With the default options. Only such a reader is thread-safe. */
+  /** A reader with the default options. Only such a reader is thread-safe. */
   public RowReader(DataSpec model) {
     this(model, TableOptions.DEFAULTS);
   }

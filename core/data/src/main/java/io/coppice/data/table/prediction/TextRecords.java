@@ -145,7 +145,7 @@ public final class TextRecords {
     }
     List<String> cells = cells(text, separator);
     if (2 * cells.stream().filter(this::isColumn).distinct().count() > reader.columns()) {
-      header = cells; // the next file of a pipe may have another order
+      header = cells; // concatenated files may order their columns differently
       return Optional.empty();
     }
     if (new Lines.Line(0, cells).width() > header.size()) {

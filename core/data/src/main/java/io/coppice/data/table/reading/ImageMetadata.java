@@ -40,10 +40,10 @@ public final class ImageMetadata {
   }
 
   /**
-   * Empty unless a column names images.
+   * Uses a table as metadata; empty unless one of its columns names image files.
    *
    * @param known images by what a cell may call them
-   * @param name of an image's sample
+   * @param name gives the sample's name for an image file
    */
   public static Optional<ImageMetadata> of(
       Table table, Map<String, Path> known, Function<Path, String> name) {

@@ -269,7 +269,7 @@ final class ParquetReader {
         }
       }
       case PqList list -> list.values().forEach(item -> addTo(row, item));
-      case byte[] text -> row.add(new String(text, StandardCharsets.UTF_8)); // from Spark
+      case byte[] text -> row.add(new String(text, StandardCharsets.UTF_8)); // Spark's strings
       case null, default -> row.add(value);
     }
   }

@@ -75,7 +75,7 @@ public final class TableReview {
   /** The samples that count for means and shares. */
   private final int[] chosen;
 
-  /** Their rows, each once, and whom each belongs to. */
+  /** The rows of the chosen samples, each once. */
   private final int[] rows;
 
   private final long[] persons;
@@ -263,7 +263,7 @@ public final class TableReview {
         || column
             .declared()
             .filter(schema -> schema.kind().role != ColumnRole.VALUES)
-            .isPresent()) { // nothing is lost
+            .isPresent()) { // no warning, because no usable feature is lost
       notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
     } else if (ColumnRole.namesSites(column)) {
       notes.addItem("These columns name sites, so they are no features: %s.", column.name());
