@@ -269,7 +269,7 @@ public final class ConsentPolicy {
    * What the operator needs to choose an epsilon. The owner must be one who answers questions.
    *
    * @param open ids of the runs that still need the budget that they have reserved
-   * @param isPerPerson whether the data have lasting identifiers
+   * @param isPerPerson whether the data have identifiers that are stable across exports
    * @throws RefusedException if the budget's file is damaged
    * @throws UserError if the disk fails; a retry may succeed
    */

@@ -36,7 +36,7 @@ import java.util.function.Supplier;
  * a running service.
  *
  * @param home empty if nothing is remembered
- * @param budgetFile empty if nothing is counted
+ * @param budgetFile empty if no privacy budget is tracked
  */
 record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
 
@@ -51,10 +51,13 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
           .registerSubtypes(SchemaDifference.class.getPermittedSubclasses())
           .build();
 
-  /** By their text. A partner reads its answers twice a second, and they rarely change. */
+  /** Caches parsed answers by their JSON, because a partner reads them twice a second. */
   private static final Map<String, Agreement> PARSED = Caches.lru(16);
 
-  /** The state without the budget, so that a damaged budget stops only the runs that need it. */
+  /**
+   * The state without the privacy budget, so that a damaged budget stops only the runs that need
+   * it.
+   */
   ConsentState read() {
     return home.map(this::read).orElseGet(() -> ConsentState.of(terms.get()));
   }

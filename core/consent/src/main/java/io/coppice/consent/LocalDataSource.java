@@ -54,7 +54,7 @@ public final class LocalDataSource implements PartnerData {
   /** Files that have not changed for this long count as complete when a run starts. */
   private static final Duration REST = Duration.ofSeconds(2);
 
-  /** A stamp that no files have. */
+  /** A value of {@link #stamp} that matches no files, and so forces the next read. */
   private static final long NO_STAMP = 0;
 
   private static final String NOT_READ = "Your data have not been read yet.";
@@ -62,7 +62,7 @@ public final class LocalDataSource implements PartnerData {
   private static final String ONE_PERSON_PER_ROW =
       "Each row counts as one person, so a person with several rows is protected less. To group them, use a table with a column that identifies people.";
 
-  /** Guards the stamps. */
+  /** Guards reading the files, and their fingerprints ("stamps"). */
   private final Object reading = new Object();
 
   private final PartnerHome home;
@@ -74,7 +74,10 @@ public final class LocalDataSource implements PartnerData {
   /** The notes of runs on the newest data. Later runs do not repeat them. */
   private final Set<Diagnostic> told = new HashSet<>();
 
-  /** Whether the owner's files need an answer before they count as consent. */
+  /**
+   * Whether the owner must confirm declarations in data.yaml when asked, such as {@code people:
+   * none}.
+   */
   private boolean asksOwner;
 
   private boolean hasIdentifier;
@@ -84,10 +87,10 @@ public final class LocalDataSource implements PartnerData {
 
   private ExpectedSchema schema;
 
-  /** Why there are none. */
+  /** Why there are no usable data. */
   private volatile String fault = NOT_READ;
 
-  /** Whether the reason is that all rows were erased, or may have been. */
+  /** Whether the data are unusable because all rows were erased, or may have been. */
   private volatile boolean isErased;
 
   /** The files' stamp when they were last read. */
@@ -101,7 +104,9 @@ public final class LocalDataSource implements PartnerData {
   /** The owner's options for the data in use. */
   private volatile List<String> optionsInUse = List.of();
 
-  /** Whether the machine failed the last reading, which is then retried. */
+  /**
+   * Whether the last read failed for a transient reason, such as an I/O error, and will be retried.
+   */
   private boolean isOutage;
 
   /** When the newest data were written. */
@@ -139,14 +144,16 @@ public final class LocalDataSource implements PartnerData {
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
   }
 
-  /** For an owner who answers questions, and whose partner must also start without its data. */
+  /**
+   * Creates a source without reading it, so that a partner can start while its data are unusable.
+   */
   public static LocalDataSource unread(PartnerHome home, Path path, Notifier say) {
     var source = new LocalDataSource(() -> AgentData.of(read(home, path, say)), home, path, say);
     source.asksOwner = true;
     return source;
   }
 
-  /** Time between two looks: longer for many files. */
+  /** The time between two checks for changed files. It is longer if listing them is slow. */
   public Duration interval() {
     return interval;
   }
@@ -179,7 +186,7 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  /** An edit of the options makes no row younger. */
+  /** When the data were last modified. Edits of data.yaml do not count. */
   private Instant lastWrite() {
     try (Stream<Path> files = files()) {
       return Instant.ofEpochMilli(
@@ -227,7 +234,8 @@ public final class LocalDataSource implements PartnerData {
     Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
-    if (ConsentStore.preprocessing(home).isFirstOpen()) { // so the schema stands for a yes
+    // The first run that matches this schema will ask no question.
+    if (ConsentStore.preprocessing(home).isFirstOpen()) {
       PreprocessingText.shown(new ExpectedSchema(data)).forEach(say::info);
     }
     return data;
@@ -252,8 +260,8 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
-   * Reads files that have changed, and have rested since the last call. Returns whether runs must
-   * ask for their samples again.
+   * Reads files that have changed, and have been stable since the last call. Returns whether runs
+   * must ask for their samples again.
    */
   public boolean refresh() {
     synchronized (reading) {
@@ -277,7 +285,7 @@ public final class LocalDataSource implements PartnerData {
     synchronized (reading) {
       long now = stamp();
       if (now == stampRead && isUnsaved()) {
-        readAgain(now); // stores the guesses, so that later exports cannot tip them
+        readAgain(now); // retries storing the inferred schema, which later exports need
         return false;
       }
       if (now == stampRead && !isOutage) {
@@ -318,7 +326,10 @@ public final class LocalDataSource implements PartnerData {
     return isErased;
   }
 
-  /** A run that has begun keeps its rows after a mere mistake, so that the others need not wait. */
+  /**
+   * Reloads the files, and returns whether running runs must fetch their samples again. After a
+   * mere format error they keep their rows, so that the other partners need not wait.
+   */
   private boolean readAgain(long stamp) {
     stampRead = stamp;
     isOutage = false;
@@ -345,7 +356,7 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  /** Returns whether the reason is new. */
+  /** Drops the data and warns the owner. Returns whether the reason is new. */
   private boolean fail(String why) {
     boolean isNew = !why.equals(fault);
     fault = why;
@@ -446,8 +457,8 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
-   * Whether each person has its own budget. The operator learns this, so a bad export changes
-   * nothing.
+   * Whether each person has a privacy budget of their own. The operator learns this, so a bad
+   * export changes nothing.
    */
   public synchronized boolean hasIdentifier() {
     return hasIdentifier;
@@ -477,8 +488,9 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
-   * The newest data for a run. A run with noise gets all of them: in a cohort, the fiftieth new
-   * person would let 49 others in, which is more than the noise hides.
+   * The newest data for a run. With differential privacy, no samples are held back against
+   * differencing. Otherwise the fiftieth new person would admit 49 others, which is more than the
+   * noise hides.
    */
   @Override
   public synchronized AgentData samplesFor(TrainingPlan run) {
@@ -539,7 +551,10 @@ public final class LocalDataSource implements PartnerData {
             chooseValidation(run, data, data.where(i -> heldOut.get(data.position(i))), fitted));
   }
 
-  /** Validation sums are public on their own, so the rule of 50 holds for their rows, too. */
+  /**
+   * Chooses the validation samples. Their metrics are published separately, so they need their own
+   * guard against differencing attacks.
+   */
   private synchronized Dataset chooseValidation(
       TrainingPlan run, Dataset data, Dataset heldOut, Dataset fitted) {
     DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data, heldOut);
@@ -565,7 +580,9 @@ public final class LocalDataSource implements PartnerData {
     return chosen;
   }
 
-  /** The run may have another label than the one that was checked when the data were read. */
+  /**
+   * Checks for target leakage again if the run has another label than the one checked at reading.
+   */
   private void tellLeaks(TrainingPlan run, Dataset data) {
     Optional<String> checked = TableSamples.of(data).flatMap(TableSamples::label);
     if (!checked.equals(run.dataSpec().label())) {
@@ -584,7 +601,8 @@ public final class LocalDataSource implements PartnerData {
 
   private synchronized Dataset choose(
       TrainingPlan run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
-    // First without the run. Otherwise the operator's classes could make any change look large.
+    // First guard the data regardless of the run. Otherwise the operator's choice of classes could
+    // make a small change look large.
     DifferencingGuard all = new DifferencingGuard(home, data);
     Dataset cohort = all.choose(labelled(data));
     List<DifferencingGuard> ofRun = guards(run, data);
@@ -605,7 +623,7 @@ public final class LocalDataSource implements PartnerData {
     }
     tellWaiting("Run " + run.id(), chosen, fitted, say);
     if (mayTrain(run, data, chosen)) {
-      all.remember(cohort); // otherwise the agent stays away
+      all.remember(cohort); // only if the agent will really train on them
       ofTraining.ifPresent(guard -> guard.remember(training));
       ofRun.forEach(guard -> guard.remember(chosen));
     }

@@ -246,7 +246,7 @@ public final class TrainingDefaults {
     String network = definition.getArchitecture().getNetwork();
     boolean areImages = run.dataKind() == DataKind.IMAGES;
     boolean isTable = run.dataKind() == DataKind.TABLE;
-    // The operator chooses the size of photos, and could avoid convolutions by a very flat one.
+    // A malicious operator could resize photos to a thin strip, to pass off an MLP as the default.
     boolean isStrip =
         areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
     Map<Setting<?>, Boolean> isChosen =

@@ -28,14 +28,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Hands over the verified model of each run that a partner has trained with: once, also after a
- * restart. A model of doubtful origin is only stored.
+ * Verifies the model of each finished run that this partner took part in, and delivers it once,
+ * even across restarts. A model of doubtful origin is stored, but not used.
  */
 final class FinishedRuns {
 
   private static final String FILE = "models.txt";
 
-  /** The last evaluation comes after the end of a run, unless it has no test data. */
+  /** How long to wait for a run's final evaluation, which arrives after the run has ended. */
   private static final Duration LAST_TEST = Duration.ofMinutes(15);
 
   private static final Duration FIRST_TEST = Duration.ofSeconds(30);
@@ -82,14 +82,14 @@ final class FinishedRuns {
     List<String> done = home.lines(FILE);
     List<TrainingPlan> own =
         all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList();
-    // A view downloads the reports of all agents, so a run that continues gets none.
+    // Only for ended runs, because a RunView downloads the reports of all agents.
     List<RunView> views =
         RunView.of(
             log,
             TrainingPlans.among(
                 log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList()));
     List<RunView> ended = views.stream().filter(view -> view.finished().isPresent()).toList();
-    // After a long absence, a run that has beaten its start stands for all before that start.
+    // When catching up, skip older ancestors of a run that has improved on its initial model.
     Set<String> beaten =
         ended.stream()
             .filter(
@@ -126,7 +126,7 @@ final class FinishedRuns {
     return !view.isComplete() && since.compareTo(wait) < 0;
   }
 
-  /** Returns false if it should be tried again. */
+  /** Verifies and delivers a run's model. Returns false if that should be retried. */
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     TrainingPlan run = view.run();
     try {
@@ -136,8 +136,8 @@ final class FinishedRuns {
       }
       int round = chooseRound(view);
       DeviceBudget budget = DeviceBudget.of(run.definition());
-      // The model that a run began with must not return after its owner has gone back from it,
-      // unless the owner's model is too large now.
+      // Do not deliver a run's initial model, which the owner may have rolled back from, unless the
+      // owner's model is too large now.
       if (!run.algorithm().predictsAfter(run, round)
           || (round < 0
               && (KnownNetwork.hasPublicStart(run.definition())
@@ -187,7 +187,8 @@ final class FinishedRuns {
   }
 
   /**
-   * The best round. Without a keeper it avoids the last, which only the others' updates can prove.
+   * The round whose model to take: the best one. A partner without a keeper avoids the last round,
+   * because verifying it means downloading the others' updates.
    */
   private int chooseRound(RunView view) {
     TrainingPlan run = view.run();

@@ -48,7 +48,7 @@ public final class LabelCheck {
    * them.
    *
    * @param agreed the same run, or one that continues it: only its way to read the data is agreed
-   * @param data as they were read
+   * @param data before preprocessing
    * @return a warning for the owner; empty also if the run has no tested classifier, or classes are
    *     new
    */
@@ -113,7 +113,7 @@ public final class LabelCheck {
         what);
   }
 
-  /** Among more than two classes, only the confusion matrix shows which ones are swapped. */
+  /** Adds advice on which classes to swap. With more than two, the confusion matrix decides. */
   private static Diagnostic withRemedy(Diagnostic warning, TrainedModel model, Dataset data) {
     Optional<List<Integer>> pair =
         model.data().classes().size() == 2
@@ -138,7 +138,10 @@ public final class LabelCheck {
     return IntStream.range(0, count).map(i -> (int) ((long) i * samples / count)).toArray();
   }
 
-  /** Two classes are judged by their ranking: at a site with sicker patients, one recall is low. */
+  /**
+   * Describes the evidence for swapped labels, if any. Two classes are judged by AUC, because a
+   * site with sicker patients has one low recall even with correct labels.
+   */
   static Optional<String> doubt(ClassMetrics own, ClassMetrics common, List<String> classes) {
     if (own.auc().isPresent() && common.auc().isPresent()) {
       double auc = own.auc().getAsDouble();

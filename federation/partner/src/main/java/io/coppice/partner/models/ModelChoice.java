@@ -23,10 +23,10 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Decides on a partner's data whether a run's model replaces the common model of its series.
- * Personal models are never compared, because they know earlier rows by heart.
+ * Decides on a partner's data whether a retrained federated ("common") model replaces the previous
+ * one. Personalised models are never compared, because they have memorised earlier rows.
  *
- * @param train the partner's training data, as they were read
+ * @param train the partner's training data, before preprocessing
  * @param own its test data, or else its training data
  * @param isUnseen whether {@code own} are test data
  */
@@ -44,11 +44,12 @@ record ModelChoice(
 
   private static final int RECENT_MODELS = 12;
 
-  /** Stores the model, makes it the base of its series if it passes, and returns its name. */
+  /** Stores the model, promotes it if it passes the checks, and returns its name. */
   String offer(ModelCard common) throws IOException {
     Optional<String> best = store.baseOf(series).filter(this::isReadable);
     Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
-    // The older model judges the labels: a hostile partner may have turned the new one around.
+    // Check the labels with the older model, because a malicious partner may have poisoned the new
+    // one.
     Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
     doubt.ifPresent(
         why -> say.info("Skipped testing %s on your data, because %s", common.model().run(), why));
@@ -65,7 +66,8 @@ record ModelChoice(
     if (objection.isEmpty() && canCompare) {
       objection = judgeBias(common, best);
     }
-    // The operator sets the budget, so it excuses a loss, but none of the objections above.
+    // A new size limit excuses a worse score, but none of the objections above, because the
+    // operator sets it.
     DeviceBudget budget = common.budget();
     boolean isOutgrown =
         objection.isEmpty()
@@ -76,7 +78,7 @@ record ModelChoice(
     }
     String name = store.add(series, common);
     if (isOutgrown) {
-      // A model that the device cannot hold is no rival, however well it scores.
+      // The old model no longer fits the device, so it is replaced however well it scores.
       Optional<String> price = objection.map(why -> ", although it " + why);
       say.accept(
           Diagnostic.warningOrInfo(
@@ -102,7 +104,10 @@ record ModelChoice(
     card.json().withObjectProperty("own").put("training", !isUnseen);
   }
 
-  /** Only tells of a failure: each retry would fetch and store the model once more. */
+  /**
+   * Promotes a model, and returns a message. A failure is only reported, because a retry would
+   * fetch and store the model again.
+   */
   private String promote(String name, boolean isUrgent) {
     try {
       store.setBase(name);
@@ -166,7 +171,7 @@ record ModelChoice(
     if (offered.json().path("failedValidation").asBoolean()) {
       return Optional.of("has failed the partners' validation");
     }
-    // The link to the earlier run covers these, too, unless the owner's trust has bridged a gap.
+    // The check of the model's origin covers these, too, unless the owner has waived it by trust.
     if (!after.columns().equals(before.columns())
         || !after.means().equals(before.means())
         || !after.deviations().equals(before.deviations())
@@ -182,7 +187,10 @@ record ModelChoice(
         : Optional.of("was not tested");
   }
 
-  /** A new class changes all offsets, so then the shares are compared. It gets the smallest. */
+  /**
+   * Whether the class weights are unchanged. A new class changes all logit offsets, so the class
+   * shares are compared then, and it must have the smallest.
+   */
   private static boolean keepsClassWeights(ModelCard before, ModelCard after) {
     TrainedModel old = before.model();
     TrainedModel offered = after.model();
@@ -196,7 +204,10 @@ record ModelChoice(
     return after.weightedFor().equals(shares);
   }
 
-  /** A run compares itself only with its start, which may be older than the best model. */
+  /**
+   * Whether a model does not descend from the best one, and has a clearly worse public score. Its
+   * run has compared it only with its own initial model.
+   */
   private static boolean isWorseBranch(ModelCard offered, ModelCard best) {
     for (JsonNode run : offered.json().path("lineage")) {
       if (run.asText().equals(best.model().run())) {
@@ -219,7 +230,7 @@ record ModelChoice(
    */
   private Optional<String> judgeBias(ModelCard card, Optional<String> best) {
     TrainedModel offered = card.model();
-    // Training does not hide a bias, and only many samples show it.
+    // Use the larger set, because a bias also shows on training data, but only with many samples.
     Dataset samples = train.size() > own.size() ? train : own;
     Predictions answers = new Predictions(offered, samples);
     List<Predictions.Bias> biases = answers.biases();
@@ -243,7 +254,8 @@ record ModelChoice(
   }
 
   /**
-   * Skewed amounts hardly ever exceed the tolerance clearly, so it is enough that a total is off.
+   * Warns of a biased model. For regression, a significant bias is enough, because skewed targets
+   * rarely exceed the tolerance clearly.
    */
   private void warnOfBias(ModelCard card, List<Predictions.Bias> biases) {
     TrainedModel offered = card.model();
@@ -295,8 +307,8 @@ record ModelChoice(
   }
 
   /**
-   * The best model, the recent ones, and every twelfth since the first. The latter stay rivals
-   * forever, so that many small losses cannot add up.
+   * The models to compare with: the best, the recent ones, and every twelfth since the first. The
+   * old ones keep many small regressions from adding up.
    */
   private List<String> rivals(String best) {
     List<String> all = Stream.concat(Stream.of(best), store.before(best)).toList();

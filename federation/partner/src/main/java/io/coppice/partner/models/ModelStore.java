@@ -33,8 +33,9 @@ import java.util.stream.Stream;
  * The models of a partner. Each has a directory that never changes, so one link replaces a model
  * together with its card: {@code current -> series/FIRST-RUN -> models/RUN}.
  *
- * <p>A series has one common model as its base, and at most one personal model. That is made again
- * and again, so {@code models/RUN.adapted} is itself a link, into {@code personal}.
+ * <p>A series is a run and its retrainings. It has one federated ("common") model as its base, and
+ * at most one personalised model. That is rebuilt when the data change, so {@code
+ * models/RUN.adapted} is itself a link, into {@code personal}.
  */
 public record ModelStore(PartnerHome home) {
 
@@ -47,10 +48,13 @@ public record ModelStore(PartnerHome home) {
   private static final Set<PosixFilePermission> READABLE =
       PosixFilePermissions.fromString("rw-r--r--");
 
-  /** A second line of that file, if the owner has agreed to share adapted models. */
+  /**
+   * The second line of the file {@link #SHARED}, if the owner has agreed to share personalised
+   * models.
+   */
   private static final String WITH_ADAPTED = "with adapted models";
 
-  /** Has the series of a model, and in a second line the model that was current when it came. */
+  /** The file that names a model's series, and in a second line its predecessor. */
   private static final String ORIGIN = "origin.txt";
 
   /**
@@ -147,7 +151,10 @@ public record ModelStore(PartnerHome home) {
         "bases/" + origin(name).getFirst(), "The common model of a series.", Stream.of(name));
   }
 
-  /** The personal model that answers for a series. It may still be that of an earlier base. */
+  /**
+   * The personal model that serves predictions for a series. It may still be that of an earlier
+   * base.
+   */
   Optional<String> personalOf(String series) {
     return bestOf(series).filter(name -> name.endsWith(ADAPTED));
   }
@@ -156,12 +163,12 @@ public record ModelStore(PartnerHome home) {
     return name.replace(ADAPTED, "");
   }
 
-  /** The model that answers for a series. */
+  /** The model that serves predictions for a series. */
   Optional<String> bestOf(String series) {
     return target(home.directory().resolve(seriesLink(series)));
   }
 
-  /** The name comes from the log. */
+  /** The path of a series' link. The name is validated, because it comes from the untrusted log. */
   private static Path seriesLink(String series) {
     LogKeys.checkGivenName("The series", series);
     return Path.of("series", series);
@@ -214,7 +221,8 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Brings back a base that the owner has deleted, before its copy goes with the personal model.
+   * Restores a deleted common model from the copy beside its personal model, before that is
+   * deleted.
    */
   private void restore(String base) throws IOException {
     if (Files.notExists(file(base))) {
@@ -227,7 +235,7 @@ public record ModelStore(PartnerHome home) {
     return bestOf(series).filter(name -> exceeds(file(name), budget));
   }
 
-  /** False also if the file cannot be read. */
+  /** Whether a model exceeds the device's limits; false if its file cannot be read. */
   static boolean exceeds(Path file, DeviceBudget budget) {
     try {
       return budget.isSet() && !budget.holds(Footprint.of(file));
@@ -248,7 +256,7 @@ public record ModelStore(PartnerHome home) {
             model -> model != null && Files.exists(common(model)),
             model ->
                 origin(model).stream().skip(1).findFirst().map(ModelStore::commonName).orElse(null))
-        .takeWhile(new HashSet<String>()::add) // a deleted model's name may return
+        .takeWhile(new HashSet<String>()::add) // reused names could form a cycle
         .skip(1);
   }
 
@@ -285,7 +293,8 @@ public record ModelStore(PartnerHome home) {
     rows.write(home.file(directory));
     write(directory, personal, origin(base).stream());
     Path link = file(name).getParent();
-    if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) { // a backup has copied it
+    // A backup has turned the link into a directory.
+    if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) {
       promote(base);
       WholeFile.deleteAll(link);
     }
@@ -309,7 +318,7 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Lets the common models answer, and deletes all personal ones.
+   * Switches to the common models, and deletes all personal ones.
    *
    * @throws UserError if the shared copy cannot be replaced
    */
@@ -323,7 +332,7 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Deletes the personal models that no longer answer, also where they are shared.
+   * Deletes the personal models that are no longer in use, including shared copies.
    *
    * @throws UserError if the shared copy cannot be replaced
    */
@@ -432,7 +441,10 @@ public record ModelStore(PartnerHome home) {
     return home.lines(SHARED).contains(directory.toAbsolutePath().toString());
   }
 
-  /** Returns what went wrong, in one sentence. */
+  /**
+   * Copies the current model to the shared directory, if any. Returns an error message if that
+   * fails.
+   */
   Optional<String> updateSharedCopy() {
     return updateSharedCopy(sharesAdapted());
   }
@@ -466,7 +478,7 @@ public record ModelStore(PartnerHome home) {
     }
   }
 
-  /** Tools such as scp copy the directory that a link points at. */
+  /** Fails if a symbolic link has become a directory, as happens with tools such as scp. */
   private static void checkNotCopied(Path link) {
     if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) {
       throw UserError.failed(

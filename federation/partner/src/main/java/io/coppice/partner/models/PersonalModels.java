@@ -25,8 +25,8 @@ import java.util.concurrent.CancellationException;
 import java.util.stream.Stream;
 
 /**
- * Keeps the personal model of each series in step with its common model and the partner's newest
- * rows. It reads nothing from the log, so the operator cannot see when the rows change. Not
+ * Rebuilds each personalised model when its federated ("common") model or the partner's rows
+ * change. It reads nothing from the log, so the operator cannot see when the rows change. Not
  * thread-safe.
  */
 final class PersonalModels {
@@ -37,7 +37,7 @@ final class PersonalModels {
   private static final Duration AFTER_FAILURE = Duration.ofMinutes(1);
 
   /**
-   * All that a series' model follows from, and the result.
+   * The inputs from which a personal model was built, and the model in use afterwards.
    *
    * @param hasReference of the {@link ExportCheck}; false again once the owner accepts changed rows
    * @param rows the {@linkplain LocalDataSource#version version} of the data
@@ -81,7 +81,7 @@ final class PersonalModels {
     return "bases/" + series + ".personalised";
   }
 
-  /** Makes the outdated personal models again. New rows alone may have to wait for a pause. */
+  /** Rebuilds outdated personal models. If only the rows have changed, that is throttled. */
   void renew() {
     if (clock.instant().isBefore(retryAt)) {
       return;
@@ -236,7 +236,7 @@ final class PersonalModels {
     private void install(ModelCard personal, ModelCard common) throws IOException {
       boolean isBlend = personal.model().blend().isPresent();
       if (isBlend && test.isEmpty()) {
-        personal.json().remove("own"); // its trees know the training rows by heart
+        personal.json().remove("own"); // its trees have memorised the training rows
       } else {
         ModelChoice.test(personal, test.orElse(train), test.isPresent());
       }
@@ -266,7 +266,8 @@ final class PersonalModels {
     }
 
     /**
-     * The previous personal model stays if it has the same base, and none of its rows is erased.
+     * Reports that personalisation failed. The previous personal model stays if it has the same
+     * common model, and none of its rows is erased.
      */
     void giveUp(String why, boolean mayBeConverted) {
       say.warning(
@@ -283,7 +284,9 @@ final class PersonalModels {
       }
     }
 
-    /** In doubt, the answer is yes. */
+    /**
+     * Whether the personal model was trained on rows that have since been erased; true if in doubt.
+     */
     private boolean holdsErasedRows(boolean mayBeConverted) {
       Optional<Path> file = store.personalOf(series).map(store::file);
       if (file.isEmpty()) {

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
 /**
  * Recognises the rows behind a personal model, so that a later export shows whether any was erased.
  *
- * @param rows a hash of each row's features; without its label, so that swapped labels erase nobody
+ * @param rows a hash of each row's features; without its label, so that swapped labels do not look
+ *     like erasures
  * @param people a hash of each person that a column names
  * @param trained how many of the rows are training data; they come first
  */
@@ -30,7 +31,7 @@ record RowHashes(List<Long> rows, Set<Long> people, int trained) {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /**
-   * Hashes data as they were read, by those columns of a model that they have. Test data count,
+   * Hashes data before preprocessing, by those columns of a model that they have. Test data count,
    * because each export may split the rows again.
    */
   static RowHashes of(Dataset train, Optional<Dataset> test, DataSpec model) {
@@ -69,7 +70,7 @@ record RowHashes(List<Long> rows, Set<Long> people, int trained) {
         || (isConverted ? newer.rows.size() < rows.size() : missing > 0);
   }
 
-  /** Reads those in a model's directory; empty if they are missing or damaged. */
+  /** Reads the hashes in a model's directory; empty if they are missing or damaged. */
   static Optional<RowHashes> read(Path directory) {
     try {
       return Optional.of(JSON.readValue(directory.resolve(FILE).toFile(), RowHashes.class));
