@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
@@ -64,8 +65,8 @@ final class NoiseTermsReporter {
       }
     } catch (RelayException e) {
       reportAgain();
-    } catch (RefusedException e) {
-      // The budget's file is damaged. The agent says so when a run needs it.
+    } catch (RefusedException | UserError e) {
+      // The budget's file is damaged or unreadable. The agent says so when a run needs it.
     }
   }
 
