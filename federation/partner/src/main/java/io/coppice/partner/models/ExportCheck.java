@@ -39,7 +39,8 @@ record ExportCheck(PartnerHome home, String series) {
    * Why an export is suspect.
    *
    * @param text a sentence for the owner
-   * @param isOfColumn whether a column looks different, so that rows cannot be recognised by hash
+   * @param isOfColumn whether a feature has changed. That changes the {@link RowHashes}, so rows
+   *     look erased although they are not
    * @param mayBeRepair whether the error has clearly fallen, as if the reference had been damaged
    */
   record Doubt(String text, boolean isOfColumn, boolean mayBeRepair) {}

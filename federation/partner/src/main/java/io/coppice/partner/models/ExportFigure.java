@@ -31,7 +31,10 @@ import java.util.stream.IntStream;
 record ExportFigure(
     Kind kind, String subject, double value, double standardError, double tolerance) {
 
-  /** Standard errors that chance explains. It is high, because each export has many figures. */
+  /**
+   * The z-score above which a change is significant. It is high, because each export has many
+   * figures.
+   */
   private static final double CHANCE = 4;
 
   /** A harmless bias, relative to a class's share or to the standard deviation of numbers. */
@@ -40,10 +43,16 @@ record ExportFigure(
   /** The model may lose this share of its lead over guessing, as it does on rows new to it. */
   private static final double SKILL_TOLERANCE = 0.25;
 
-  /** A class may lose this share of its probability, because models overfit small classes most. */
+  /**
+   * The mean predicted probability of a class on its own samples may fall by this share. It is
+   * large, because models overfit small classes most.
+   */
   private static final double CLASS_TOLERANCE = 0.6;
 
-  private static final double MIN_ERROR_TOLERANCE = 0.05;
+  private static final double MIN_ERROR_TOLERANCE = 0.02;
+
+  /** Multiplies the gap between validation and training error, because that is only an estimate. */
+  private static final double OVERFITTING_MARGIN = 1.25;
 
   /** Keeps the relative error finite if all labels are equal. */
   private static final double MIN_GUESS_ERROR = 0.001;
@@ -101,7 +110,7 @@ record ExportFigure(
    * overfits does far better on its training rows than on the sound rows that replace them.
    */
   ExportFigure toleratingErrorsUpTo(double validationError) {
-    double rise = validationError - value + CHANCE * standardError;
+    double rise = OVERFITTING_MARGIN * (validationError - value) + CHANCE * standardError;
     return kind == Kind.ERROR && rise > tolerance
         ? new ExportFigure(kind, subject, value, standardError, rise)
         : this;
@@ -213,7 +222,11 @@ record ExportFigure(
         errors[i] += Math.pow(residuals[i], 2);
         guessErrors[i] += Math.pow(labels[i] - meanLabel, 2);
       }
-      double scale = classes.isEmpty() ? deviation(labels) : Math.min(meanLabel, 1 - meanLabel);
+      // Among many classes, each matters less for the mean recall, so it may be further off.
+      double scale =
+          classes.isEmpty()
+              ? deviation(labels)
+              : Math.min(meanLabel, 1 - meanLabel) * Math.min(classes.size() / 2.0, 3);
       figures.add(
           new ExportFigure(
               Kind.BIAS,
