@@ -40,7 +40,7 @@ record Agreement(
     FIRST,
     /**
      * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
-     * runs without differential privacy need a yes for that.
+     * runs without differential privacy need the owner's consent for that.
      */
     ONLY_WITH_NOISE,
     /**

@@ -30,8 +30,8 @@ final class EarlierRefusals {
   }
 
   /**
-   * Reads the answers about partners. A yes expires, but stays listed to show which keys it
-   * replaced.
+   * Reads the answers about partners. Earlier consent expires, but stays listed to show which keys
+   * it replaced.
    */
   static PartnerSets sets(PartnerHome home) {
     PartnerSets sets = new PartnerSets(List.of());

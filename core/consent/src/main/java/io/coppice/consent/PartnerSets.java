@@ -19,24 +19,27 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What an owner has answered about sets of partners, and who has left. Immutable.
+ * The history of a data owner's decisions on which partners to train with and which keepers to
+ * trust. It also records withdrawn public keys. Immutable.
  *
  * @param answers oldest first
  */
 public record PartnerSets(List<Answer> answers) {
 
-  /** What is noted about a set. */
+  /** The decision or event that is recorded for a set of partners. */
   public enum Word {
     YES,
     NO,
-    /** The keys were compared, but nobody trains with this set: for former partners. */
+    /**
+     * The owner has verified these keys of former partners, without agreeing to train with them.
+     */
     KNOWN,
     /** These keys were withdrawn. Only a later "yes" brings one back. */
     GONE,
     /** The owner believes that one of these keepers is honest. */
     RELY,
     DISTRUST,
-    /** The yes to this set was given to an older version, so the owner is asked again. */
+    /** The consent was stored by an older version of Coppice, so the owner is asked again. */
     EXPIRED
   }
 
@@ -160,7 +163,10 @@ public record PartnerSets(List<Answer> answers) {
     return !hasReplaced(partners) && joined(invited).containsAll(retired(partners));
   }
 
-  /** The keys in the relay's list. Those who have not joined have only a name. */
+  /**
+   * Parses the relay's list of invited partners. It skips those who have not joined, whose lines
+   * have no public key yet.
+   */
   public static Set<Partner> joined(List<String> invited) {
     return invited.stream()
         .filter(line -> line.contains(" "))
@@ -192,8 +198,8 @@ public record PartnerSets(List<Answer> answers) {
   }
 
   /**
-   * Whether the owner trusts these keepers; empty if unanswered. A yes covers supersets, but no
-   * subset, which might lack the one honest keeper.
+   * Whether the owner trusts these keepers; empty if unanswered. Trust in a set covers its
+   * supersets, but no subset, which might lack the one honest keeper.
    */
   public Optional<Boolean> toKeepers(Set<Partner> keepers) {
     return answers.reversed().stream()

@@ -118,7 +118,8 @@ public final class RollbackDetector implements AutoCloseable {
   }
 
   /**
-   * Starts an agent or a keeper. If its owner has a directory, it starts over after each rollback.
+   * Starts an agent or a keeper. If it has a {@link PartnerHome} to store seals in, the service
+   * starts over after each rollback.
    */
   public static Service guard(RunService service, ConsentPolicy consent, EventLog log) {
     if (consent.home().isEmpty()) {
@@ -148,7 +149,10 @@ public final class RollbackDetector implements AutoCloseable {
         .collect(Collectors.toSet());
   }
 
-  /** Follows the ledger and the list of partners for a moment. */
+  /**
+   * Checks for a rollback and for departed partners if that is due. Then reads the ledger for
+   * {@link #LOOK}.
+   */
   private void look(Runnable startOver) {
     long news =
         relay.map(RelayTransport::news).orElse(System.nanoTime() / BROKERS_CHECKED.toNanos());

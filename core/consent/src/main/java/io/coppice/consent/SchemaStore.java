@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads a partner's data by its {@link AgreedSchema}, and keeps that in its directory. */
+/**
+ * Reads a partner's data with the file formats and column types that the owner consented to. It
+ * stores this {@link AgreedSchema} in the partner's directory.
+ */
 public record SchemaStore(PartnerHome home) {
 
   /** The code of the warning that the inferred schema could not be stored. */
@@ -62,8 +65,8 @@ public record SchemaStore(PartnerHome home) {
   }
 
   /**
-   * Stores the schema. A failure is only a warning, because a full disk must not keep erased rows
-   * or hidden columns in use.
+   * Stores the schema. A failure is only a warning, because an error would leave the previous data
+   * in use, including rows and columns that the owner has since removed.
    */
   private List<Diagnostic> store(AgreedSchema schema) {
     try {

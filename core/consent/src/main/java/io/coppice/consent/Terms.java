@@ -11,17 +11,18 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What an owner has decided for all runs: at the first start, or with the options of a service.
+ * The conditions that a data owner sets for all runs. They come from the answers at the first
+ * start, or from the options of an unattended service.
  *
  * @param allowsOpenRuns whether everybody may read single updates
  * @param trustsRecipes whether the operator may choose the settings of runs without differential
  *     privacy, and start any number of them
  * @param definition the first digits of the digest of the only allowed run; empty for any
- * @param samples that an agent must have, and use in a round, for secure aggregation without
- *     differential privacy
- * @param limit of the privacy budget; empty until the owner has answered
- * @param countingRuns ids of the only runs that may repeat histograms outside the budget; empty if
- *     any may
+ * @param samples the minimum number of samples that an agent must have, and use in a round, for
+ *     secure aggregation without differential privacy
+ * @param limit the owner's total privacy budget; empty until the owner has answered
+ * @param countingRuns ids of the runs that may collect histograms of the same samples again, once
+ *     each, without spending privacy budget; empty if the options set no such restriction
  */
 public record Terms(
     Peers peers,
@@ -76,7 +77,7 @@ public record Terms(
     ANY
   }
 
-  /** Terms for any definition, with the usual number of samples. */
+  /** Terms for any definition, with the default minimum number of samples. */
   public Terms(
       Peers peers,
       boolean allowsOpenRuns,

@@ -41,7 +41,10 @@ public final class VerifiedLinks {
     this.home = home;
   }
 
-  /** Whether this partner has verified a link, with {@link Lineage.Updates#UNCONFIRMED}. */
+  /**
+   * Whether this partner has recorded that {@code run} starts from the model of {@code earlier}.
+   * That check used the mode {@link Lineage.Updates#UNCONFIRMED}.
+   */
   public static boolean isStored(PartnerHome home, TrainingPlan run, TrainingPlan earlier) {
     return home.lines(DIRECTORY + "/" + run.digest()).contains(earlier.digest());
   }

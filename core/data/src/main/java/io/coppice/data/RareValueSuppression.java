@@ -196,7 +196,7 @@ public final class RareValueSuppression {
    * Clips each input and the regression target. Pixels stay as they are, because they are bounded,
    * and a run's definition cannot scale single ones.
    *
-   * @param persons of each sample
+   * @param persons the person id of each sample
    * @param limits derives the clipping range from {@link Bounds#of}
    */
   private static Dataset clamped(

@@ -146,7 +146,7 @@ public interface Samples {
    * Returns a copy in which at least five people share each category and number that occurs.
    *
    * @param samples the indexes of the samples that count
-   * @param persons of each of these samples
+   * @param persons the person id of each of these samples
    */
   default Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
     return this;

@@ -14,7 +14,8 @@ import java.util.stream.Stream;
  */
 public final class Vocabulary {
 
-  // Maps, because the duration of a linear search would leak which values the data contain.
+  // These are hash maps, because the duration of a linear search would leak which values the data
+  // contain.
   private final Map<String, Integer> exact = new LinkedHashMap<>();
   private final Map<String, Integer> folded = new HashMap<>();
 

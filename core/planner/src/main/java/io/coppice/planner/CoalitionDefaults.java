@@ -36,7 +36,8 @@ final class CoalitionDefaults {
   private CoalitionDefaults() {}
 
   /**
-   * Lists all partners and their agents in a run with secure aggregation, unless the user has.
+   * Lists all partners and their agents in a run with secure aggregation, unless the user has
+   * listed other agents.
    *
    * @throws UserError if too few partners have joined yet
    */

@@ -15,8 +15,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Chooses the pretrained MobileNet and the input size for photos. Under device limits, it takes a
- * truncated network that is only a little too large, because heavy pruning loses more accuracy.
+ * Chooses the pretrained MobileNet and the input size for photos. Under device limits, it picks a
+ * truncated network that needs little pruning to fit, because heavy pruning of a larger one loses
+ * more accuracy.
  */
 record PhotoStart(MobileNet network, Shape input) {
 
@@ -98,7 +99,7 @@ record PhotoStart(MobileNet network, Shape input) {
 
   /**
    * Estimates the multiplications after pruning to the size limit. Keeping a share s of the weights
-   * keeps about s^(2/3) of them, unless s is small.
+   * keeps about s^(2/3) of the multiplications. That does not hold for a small s, so s is clamped.
    */
   private static double multiplications(MobileNet network, int side, DeviceBudget budget) {
     LayerStack stack = network.withoutWeights(square(side)).withHead(2).stack();

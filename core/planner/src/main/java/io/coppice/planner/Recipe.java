@@ -50,7 +50,7 @@ public final class Recipe {
   /**
    * The settings that {@code run start} would not choose by itself for such data, as values by key.
    *
-   * @param run with secure aggregation, and without differential privacy
+   * @param run a run with secure aggregation and without differential privacy
    */
   public static Map<String, String> deviations(TrainingPlan run) {
 
@@ -86,13 +86,17 @@ public final class Recipe {
             .mapToInt(encoding -> encoding.means().size())
             .toArray();
     int most = Arrays.stream(ramps).max().orElse(0);
-    // Frequent values get knots of their own, so the defaults may exceed their limit a little.
+    // Allow twice the usual number of bins, because the default encoding adds bin edges at frequent
+    // values.
     return most > 0 && most > 2 * PiecewiseLinearEncoding.mostRamps(Long.MAX_VALUE, ramps.length)
         ? Map.of("data.columns.ramps", String.valueOf(most))
         : Map.of();
   }
 
-  /** The defaults that replace those of {@link Settings}. A setting may have several. */
+  /**
+   * The values that the planner may choose for this kind of run, instead of the general defaults in
+   * {@link Settings}. A setting may have several.
+   */
   private static List<Choice<?>> choices(TrainingPlan run) {
     TrainingRun definition = run.definition();
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());

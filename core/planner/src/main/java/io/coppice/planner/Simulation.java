@@ -21,7 +21,7 @@ import java.util.Optional;
  * Describes the data of a simulated federation, which one process partitions among its agents.
  *
  * @param samples all of them, including those that were held out for tests
- * @param groups of samples that stay together; each agent needs one
+ * @param groups the number of groups of samples that stay together; each agent needs one
  * @param sites the samples of each value of {@code --partition by:COLUMN}; empty for other
  *     partitions
  * @param hasThinLinks whether the links of the agents are slowed down

@@ -111,7 +111,7 @@ final class TableDefaults {
   /**
    * Lets retraining run longer if it at least doubles the number of classes.
    *
-   * @param outputs of the new network
+   * @param outputs the number of outputs of the new network
    */
   static void continuing(RunDraft draft, int outputs) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();

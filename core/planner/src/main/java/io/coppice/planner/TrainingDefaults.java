@@ -39,7 +39,10 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/** Derives from the size of a table, or of few images, which network to train and for how long. */
+/**
+ * Chooses the default network, rounds, batch size, local steps and weight decay for tables and
+ * small sets of images, mostly by the number of samples.
+ */
 public final class TrainingDefaults {
 
   /** Tables with fewer rows are small: few agents and rounds are enough. */
@@ -67,7 +70,7 @@ public final class TrainingDefaults {
    * Whether this class has defaults for these data: tables, and few images. The general defaults
    * suit large sets of images.
    *
-   * @param samples of all agents
+   * @param samples the total number of samples over all agents
    */
   private static boolean exist(Dataset data, int samples) {
     return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
@@ -94,7 +97,7 @@ public final class TrainingDefaults {
     } else if (facts.simulation().isPresent() && !draft.isPrivate()) {
       choose(draft, own, facts.simulation().get().samples(), own.size() / agents);
     } else if (facts.histograms().isPresent()) {
-      // The statistics count rows, and a window has several.
+      // The histograms count rows, but a time-series sample is a window of several rows.
       int samples =
           Math.clamp(facts.histograms().get().rows() / own.width(), agents, Integer.MAX_VALUE);
       choose(draft, own, samples, samples / agents);
@@ -105,8 +108,8 @@ public final class TrainingDefaults {
   }
 
   /**
-   * @param samples of all agents
-   * @param ofAgent samples of each agent
+   * @param samples the total number of samples over all agents
+   * @param ofAgent the number of samples per agent
    */
   static void choose(RunDraft draft, Dataset data, int samples, int ofAgent) {
     if (!exist(data, samples)) {
@@ -137,14 +140,15 @@ public final class TrainingDefaults {
     if (ofAgent < batch) {
       batch = Math.clamp(data.size() == 0 ? samples : data.size(), 1, batch);
     }
-    // Regression allows only half the learning rate, and with many classes each has few samples.
+    // Train longer for regression, which uses half the learning rate, and for many classes, which
+    // have few samples each.
     boolean learnsSlowly =
         data.target().isPresent() || data.classes() > PruningDefaults.MANY_CLASSES;
     int epochs = isTable && learnsSlowly ? 2 : 1;
     String size = String.format("%,d samples per agent", ofAgent);
     chooseSteps(draft, batch, ofAgent, epochs, size);
     if (isTable && !DataDefaults.hasOtherNetwork(draft)) {
-      // Steps on a squared error are small, so the same decay per step would let the model overfit.
+      // Regression takes smaller steps, so it needs a stronger weight decay to avoid overfitting.
       int strength = draft.validatesEachRound() && data.target().isPresent() ? 3 : 1;
       double decay =
           Math.min(LARGEST_DECAY, strength * WeightDecay.ofSamples(samples))
@@ -157,9 +161,10 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Replaces LeNet-5 by the tiny network for small images, or under device limits. If LeNet-5 fits,
-   * it stays to demonstrate pruning, and with differential privacy, where the tiny network is
-   * untested.
+   * Replaces LeNet-5 by the tiny network for small images, or under device limits. A LeNet-5 within
+   * the limits is kept if the user asks for pruning, or for differential privacy, with which the
+   * tiny network is untested. Without limits, it is also kept to show pruning in a bundled demo
+   * without secure aggregation.
    */
   static void chooseTiny(RunDraft draft) {
     Overrides given = draft.given();
@@ -203,8 +208,8 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Gives conv2 the loss of PruneFL's authors and a lower learning rate, because it diverges
-   * otherwise.
+   * Gives conv2 binary cross-entropy, as PruneFL's authors do, and a lower learning rate, because
+   * it diverges otherwise.
    */
   static void chooseForConv2(RunDraft draft) {
     if (draft.is(NETWORK, "conv2")
@@ -271,8 +276,8 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Stops early after three evaluations without progress, or a fifth of a long run, because late
-   * gains come slowly.
+   * Sets the patience of early stopping to three evaluations, but at least a fifth of the rounds,
+   * because a long run improves slowly near its end.
    */
   static void choosePatience(RunDraft draft) {
     if (draft.chosen(EVALUATION_PATIENCE).isPresent()

@@ -23,7 +23,10 @@ final class DailyExport {
   private final Notifier say;
   private Instant due = Instant.MIN;
 
-  /** The file's time after the last attempt. A file that was deleted or restored is renewed. */
+  /**
+   * The file's modification time after the last attempt. A file that was deleted or restored is
+   * renewed.
+   */
   private long modified;
 
   DailyExport(Export export, Notifier say) {

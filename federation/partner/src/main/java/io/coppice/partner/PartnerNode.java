@@ -160,7 +160,7 @@ public final class PartnerNode implements AutoCloseable {
 
     /**
      * Lets a trainer also join runs in which everybody can read its updates. Default: no. With
-     * {@link #data}, a yes makes {@link #start} fail.
+     * {@link #data}, passing {@code true} makes {@link #start} fail.
      */
     public Builder openRuns(boolean allowed) {
       allowsOpenRuns = allowed;

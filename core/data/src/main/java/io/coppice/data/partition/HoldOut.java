@@ -21,7 +21,7 @@ public final class HoldOut {
   /**
    * A stratified random split, so that the test data have the rare classes, too.
    *
-   * @param share of the groups, between 0 and 1
+   * @param share the fraction of the groups to hold out, between 0 and 1
    * @return indices into {@code data}; none if each class has only one group
    */
   public static BitSet random(Dataset data, double share) {
@@ -39,7 +39,7 @@ public final class HoldOut {
    * A chronological split that holds out the latest groups. A random split would leak, because
    * samples that are close in time are similar.
    *
-   * @param share of the groups, between 0 and 1
+   * @param share the fraction of the groups to hold out, between 0 and 1
    * @return indices into {@code data}; empty without a {@link
    *     io.coppice.data.SampleGroups#timeline}
    */

@@ -229,7 +229,7 @@ public final class TableHistograms {
    * Derives the preprocessing from the summed histograms. It is deterministic, so that partners can
    * verify it.
    *
-   * @param deviation of the noise in each value of the sum
+   * @param deviation the standard deviation of the noise in each value of the sum
    * @param noise as in the result
    */
   public Result read(long[] total, double deviation, double noise) {

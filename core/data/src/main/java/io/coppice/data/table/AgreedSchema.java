@@ -22,7 +22,7 @@ import java.util.Optional;
  * @param formats by the name of the file
  * @param columns by their title
  * @param person the title of the column that identifies people
- * @param rows of the last good export
+ * @param rows the number of rows in the last good export
  */
 public record AgreedSchema(
     Map<String, FileFormat> formats,

@@ -35,7 +35,8 @@ public enum ColumnRole {
   static final double LONG = 1e12;
 
   /**
-   * Matches a noun alone, or with a word such as "id". So "days in hospital" is not an identifier.
+   * A regex template for column titles: a given noun alone, or with a word such as "id". So
+   * "hospital id" matches, but "days in hospital" does not.
    */
   private static final String NOUN =
       "%1$s|(.* )?(%1$s) ?(id|nr|no|nbr|num|number|nummer|code|key|name)|id (%1$s)";
@@ -152,8 +153,8 @@ public enum ColumnRole {
   }
 
   /**
-   * Whether a column names a few places, each with many people. Many places could be people's
-   * homes.
+   * Whether a column names a few places, each with many people. A column with many places does not
+   * count, because they could be people's homes.
    */
   static boolean namesPlaces(Column column) {
     return column.role() == THINGS

@@ -34,12 +34,15 @@ record ModelChoice(
     ModelStore store, String series, Dataset train, Dataset own, boolean isUnseen, Notifier say) {
 
   /**
-   * Training data favour a model that overfits. So only a larger loss on them overrules the run's
-   * test.
+   * How much worse a model that its run has tested may score on the partner's training data. Those
+   * data favour an overfitted earlier model, so a small drop proves nothing.
    */
   private static final double MARGIN_ON_TRAINING_DATA = 0.05;
 
-  /** A paired test finds even a harmless change of the probabilities, so they need a margin. */
+  /**
+   * The extra margin on the Brier score or squared error, as a share of that of guessing. Without
+   * it, the paired test would reject a model for a significant but harmless difference.
+   */
   private static final double SKILL_MARGIN = 0.1;
 
   private static final int RECENT_MODELS = 12;
@@ -66,8 +69,8 @@ record ModelChoice(
     if (objection.isEmpty() && canCompare) {
       objection = judgeBias(common, best);
     }
-    // A new size limit excuses a worse score, but none of the objections above, because the
-    // operator sets it.
+    // A tighter device limit justifies a worse score. It must not lift the objections above, or the
+    // operator could bypass them by lowering the limit.
     DeviceBudget budget = common.budget();
     boolean isOutgrown =
         objection.isEmpty()
@@ -171,7 +174,8 @@ record ModelChoice(
     if (offered.json().path("failedValidation").asBoolean()) {
       return Optional.of("has failed the partners' validation");
     }
-    // The check of the model's origin covers these, too, unless the owner has waived it by trust.
+    // Verifying the model's origin also catches these changes, but an owner who trusts the operator
+    // may have waived that check.
     if (!after.columns().equals(before.columns())
         || !after.means().equals(before.means())
         || !after.deviations().equals(before.deviations())
@@ -188,8 +192,8 @@ record ModelChoice(
   }
 
   /**
-   * Whether the class weights are unchanged. A new class changes all logit offsets, so the class
-   * shares are compared then, and it must have the smallest.
+   * Whether the class weights are unchanged. New classes change all logit offsets, so the class
+   * shares are compared instead. Each new class must have the smallest of the old shares.
    */
   private static boolean keepsClassWeights(ModelCard before, ModelCard after) {
     TrainedModel old = before.model();
@@ -205,8 +209,8 @@ record ModelChoice(
   }
 
   /**
-   * Whether a model does not descend from the best one, and has a clearly worse public score. Its
-   * run has compared it only with its own initial model.
+   * Whether a model does not descend from the best one, and is clearly worse on the operator's test
+   * data. Its run cannot notice that, because it compares only with its own initial model.
    */
   private static boolean isWorseBranch(ModelCard offered, ModelCard best) {
     for (JsonNode run : offered.json().path("lineage")) {
@@ -218,7 +222,10 @@ record ModelChoice(
         || isBelow(best, offered, "/public/meanAbsoluteError");
   }
 
-  /** Whether both cards have a confidence interval there, and the first lies wholly lower. */
+  /**
+   * Whether both cards have a confidence interval at this JSON path, and the first lies wholly
+   * lower.
+   */
   private static boolean isBelow(ModelCard one, ModelCard other, String figure) {
     return one.json().at(figure + "/high").asDouble(Double.NaN)
         < other.json().at(figure + "/low").asDouble(Double.NaN);

@@ -39,7 +39,8 @@ final class PersonalModels {
   /**
    * The inputs from which a personal model was built, and the model in use afterwards.
    *
-   * @param hasReference of the {@link ExportCheck}; false again once the owner accepts changed rows
+   * @param hasReference whether the {@link ExportCheck} has a reference export; false again once
+   *     the owner accepts changed rows
    * @param rows the {@linkplain LocalDataSource#version version} of the data
    */
   private record State(String base, long rows, Optional<String> answering, boolean hasReference) {}
@@ -55,7 +56,7 @@ final class PersonalModels {
   /** By series: the state that this process has dealt with last. */
   private final Map<String, State> handled = new HashMap<>();
 
-  /** Whether replaced models may be left, as after a crash. */
+  /** Whether replaced models may still be on disk. True at first, in case of an earlier crash. */
   private boolean needsCleanUp = true;
 
   private Instant retryAt = Instant.MIN;
@@ -142,7 +143,7 @@ final class PersonalModels {
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
       attempt.giveUp(UserError.sentence(e), e instanceof DataFormatException);
       if (e instanceof IOException || e instanceof UserError) {
-        // The disk may work again later, so the rows still count as new.
+        // The failure may be temporary. Record a wrong data version, so that it is retried.
         handled.put(series, state(series, wanted.base, ~wanted.rows));
         retryAt = clock.instant().plus(AFTER_FAILURE);
         return;
@@ -189,7 +190,8 @@ final class PersonalModels {
       test = data.test(common.data(), common.architecture().stack().input(), say);
       ExportCheck check = new ExportCheck(home, series);
       Optional<ExportCheck.Doubt> doubt = check.doubt(train, test);
-      // Among many classes, some pair looks swapped by chance. So unchanged figures overrule that.
+      // Look for swapped labels only if the export is suspect or has no reference, because among
+      // many classes some pair looks swapped by chance.
       if (doubt.isPresent() || !check.hasReference()) {
         Optional<List<Integer>> swapped = ExportCheck.predict(common, train).swappedLabels();
         if (swapped.isPresent()) {

@@ -77,7 +77,7 @@ public final class TrainerResult {
   private long newsSeen = -1;
   private Instant lastLook = Instant.EPOCH;
 
-  /** Whether the last event or the last mask of a run is still to come. */
+  /** Whether a run has ended, but its final event or pruning mask is not yet in the log. */
   private boolean awaitsRecords;
 
   private Optional<float[]> weights = Optional.empty();
@@ -93,7 +93,10 @@ public final class TrainerResult {
     this.taker = taker;
   }
 
-  /** Hands over the weights once they are there. Returns whether the partner may leave. */
+  /**
+   * Passes the final weights to {@code taker} once they exist. Returns whether the partner may
+   * exit.
+   */
   public boolean look() throws InterruptedException {
     try {
       return hasNews() && isDone(TrainingPlans.all(log));
@@ -115,8 +118,9 @@ public final class TrainerResult {
   }
 
   /**
-   * Whether the runs must be read again. The relay reports a change in every round, so that counts
-   * only if the agent would not notice the run's end by itself.
+   * Whether to read the runs from the log again, as after a change in the agent's or keeper's
+   * activity. The log itself changes in every round, so it is watched only if that activity would
+   * not show the run's end.
    */
   private boolean hasNews() {
     Set<String> training = partner.agent.activeRunIds();

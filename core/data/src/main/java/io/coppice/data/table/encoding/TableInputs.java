@@ -27,14 +27,15 @@ import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
- * Samples of a table as inputs of a network, prepared as the run says.
+ * Encodes a table's samples as network inputs, with the run's preprocessing. Categories become
+ * one-hot vectors, and numbers are scaled or get a piecewise-linear encoding.
  *
- * @param columns of this table, in the order of {@code wanted}
+ * @param columns the table's columns, in the order of {@code wanted}
  * @param inputs for each categorical column and each row of a window, the one-hot index of each
  *     value; null for numbers
  * @param encodings for each column of numbers, its inputs; null for categories
- * @param rounding of cells before their piecewise-linear encoding, by the position of their first
- *     input
+ * @param rounding the functions that round raw numbers for privacy before they are encoded, by the
+ *     position of each number's first input
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TableInputs(
@@ -128,8 +129,8 @@ public record TableInputs(
   }
 
   /**
-   * Rounds numbers to values that at least five people share. It does so before a piecewise-linear
-   * encoding, because two neighbouring inputs could otherwise differ in only one person.
+   * Rounds numbers to values that at least five people share. Rounding precedes a piecewise-linear
+   * encoding, because the difference between two adjacent bins could otherwise isolate one person.
    */
   private Samples rounded(List<List<int[]>> words, int[] samples, long[] persons) {
     Map<Integer, Microaggregation> levels = new HashMap<>();
@@ -188,8 +189,8 @@ public record TableInputs(
   }
 
   /**
-   * Uses only rounded cells, because a median can cause a public refusal, which must not reveal an
-   * exact value.
+   * Takes the medians of rounded cells only. An outlying median makes the partner refuse the run,
+   * and others must not learn an exact value from that refusal.
    */
   @Override
   public Map<Integer, Double> mediansBehindRamps(int[] samples) {
@@ -241,7 +242,7 @@ public record TableInputs(
     return Arrays.stream(samples).map(sample -> input(sample, feature, row)).toArray();
   }
 
-  /** Which input of a category is 1, for a row of a sample's window. */
+  /** The one-hot index of a categorical feature, in one row of a sample's window. */
   private int input(int sample, int feature, int row) {
     return inputs.get(feature).get(row)[columns.get(feature).word(starts[sample] + row)];
   }

@@ -43,7 +43,10 @@ public final class SchemaInference {
   /** A column with only this many different whole numbers may hold codes. */
   private static final int FEW = 20;
 
-  /** A feature whose listed values cover this share of its cells needs no second look. */
+  /**
+   * If a feature's listed categories cover less than this share of its filled cells, a note says
+   * that rare values are left out.
+   */
   private static final double NEARLY_ALL = 0.95;
 
   private final Dataset data;
