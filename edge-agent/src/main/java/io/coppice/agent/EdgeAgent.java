@@ -269,11 +269,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
       metrics.measured(run.layout(), profile);
     }
     try (TransactionalWriter openWriter =
-            new TransactionalWriter(
-                log.cluster(),
-                identity.in(log, run).transactionalId(),
-                run.id(),
-                UploadTime.of(run, link));
+            log.writer(
+                identity.in(log, run).transactionalId(), run.id(), UploadTime.of(run, link));
         SharedFollower openFollower = device.follow(followed, run, new Watcher());
         ClientWork openWork = data.work()) {
       writer = openWriter;

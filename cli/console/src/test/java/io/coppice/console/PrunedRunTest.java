@@ -150,7 +150,7 @@ class PrunedRunTest {
   /** The bytes that agents and keepers have uploaded in a run. */
   private static long uploadedBytes(EventLog log, TrainingPlan run) {
     List<LogReader.Entry> entries = new ArrayList<>();
-    try (LogReader reader = new LogReader(log.cluster())) {
+    try (LogReader reader = log.reader()) {
       reader.followSince(List.of(Topic.UPDATES, Topic.SUBMISSIONS), RecordSource.START);
       EventLog.readToEnd(reader, entries::add);
     }

@@ -7,7 +7,6 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.protocol.log.SharedLedger;
-import io.coppice.protocol.log.Transport;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Digests;
@@ -94,7 +93,7 @@ public final class RollbackDetector implements AutoCloseable {
    * @param startOver runs once the log is compared with the file: at first, and after each rollback
    */
   public RollbackDetector(ConsentPolicy consent, EventLog log, Notifier say, Runnable startOver) {
-    this(consent, log, Transport.of(log.cluster()).source(), log::follower, say);
+    this(consent, log, log.transport().source(), log::follower, say);
     tasks.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
         link -> tasks.every(Duration.ofSeconds(1), () -> link.awaitNews(tasks::isClosed)));

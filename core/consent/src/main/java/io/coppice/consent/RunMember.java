@@ -18,7 +18,7 @@ public record RunMember(
 
   /** Opens a writer, which fences any earlier one of this member. */
   public TransactionalWriter openWriter() {
-    return new TransactionalWriter(log.cluster(), transactionalId, run.id());
+    return log.writer(transactionalId, run.id());
   }
 
   /**

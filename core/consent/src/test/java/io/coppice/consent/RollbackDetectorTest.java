@@ -9,6 +9,7 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordSource;
+import io.coppice.protocol.log.Transport;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;
@@ -176,7 +177,8 @@ class RollbackDetectorTest {
   }
 
   private void restart() {
-    EventLog log = new EventLog(new ClusterConfig("unused", "unused"), serdes);
+    ClusterConfig unused = new ClusterConfig("unused", "unused");
+    EventLog log = new EventLog(unused, Transport.of(unused), serdes);
     RecordSource source = new ListSource();
     detector =
         new RollbackDetector(

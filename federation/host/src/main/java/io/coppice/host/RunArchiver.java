@@ -179,7 +179,7 @@ public final class RunArchiver {
 
   private void delete(TrainingPlan run, Set<String> archived) throws InterruptedException {
     Map<TopicPartition, RecordsToDelete> cuts = new HashMap<>();
-    try (LogReader reader = new LogReader(log.cluster())) {
+    try (LogReader reader = log.reader()) {
       for (Topic topic : Topic.ARCHIVED) {
         int partitions = reader.partitions(topic);
         for (int p = 0; p < partitions; p++) {

@@ -41,7 +41,7 @@ final class Submissions implements AutoCloseable {
   Submissions(EventLog log, TrainingPlan run, long since, IgnoredRecord.Listener ignored) {
     this.run = run;
     this.records = new RunRecords(log.serdes(), run, ignored);
-    this.reader = new LogReader(log.cluster(), run.id());
+    this.reader = log.reader(run.id());
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.SUBMISSIONS));
     reader.followSince(
         List.of(Topic.SUBMISSIONS), partition, since - RunDefinition.CLOCK_SLACK_MILLIS);

@@ -55,7 +55,7 @@ final class WrittenRun implements AutoCloseable {
     this.log = log;
     this.run = TrainingPlans.define(log, definition);
     this.state = new RunState(run);
-    this.writer = new TransactionalWriter(log.cluster(), "test-" + run.id(), run.id());
+    this.writer = log.writer("test-" + run.id(), run.id());
     write(
         () -> {
           ledger(new RunAccepted(ContentDigest.of(run.definition()), now()));

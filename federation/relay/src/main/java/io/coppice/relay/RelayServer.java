@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.protocol.log.Transport;
 import io.coppice.protocol.relay.RelayClient;
 import io.coppice.protocol.relay.Wire;
 import io.coppice.relay.Partners.Partner;
@@ -157,7 +156,7 @@ public final class RelayServer implements Service {
             .register(meters);
     this.partners = partners;
     this.sessions = new Sessions(partners, endpoint.address(), InstantSource.system());
-    this.registry = Transport.of(log.cluster()).registry();
+    this.registry = log.transport().registry();
     this.serdes = log.serdes();
     this.topicPrefix = log.cluster().topicPrefix();
     log.serdes().registerAll(topicPrefix);

@@ -108,7 +108,7 @@ final class Writes implements AutoCloseable {
       WriteQuotas quotas,
       Counter failures) {
     this.uploads = uploads;
-    this.kafka = Transport.of(log.cluster());
+    this.kafka = log.transport();
     this.transactionalId = transactionalId;
     this.checks = new WriteChecks(log, reads::partitions);
     this.quotas = quotas;

@@ -197,8 +197,8 @@ class RelayServerTest {
   void partnerReadsAndWritesTheLogAsIfItWereThere() throws Exception {
     EventLog log = EventLog.of(join("reader").cluster());
     assertThat(log.runs()).extracting(RunDefinition::id).containsExactly(run.id());
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id());
-        LogReader reader = new LogReader(log.cluster())) {
+    try (TransactionalWriter writer = log.writer("any", run.id());
+        LogReader reader = log.reader()) {
       reader.followSince(List.of(Topic.METRICS), RecordSource.END);
       reader.followSince(
           List.of(Topic.UPDATES), RecordSource.END); // the relay does not keep these in memory
@@ -224,7 +224,7 @@ class RelayServerTest {
   void partnerCannotWriteForOthersOrTheOperator() throws Exception {
     EventLog log = EventLog.of(join("forger").cluster());
     join("victim");
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
+    try (TransactionalWriter writer = log.writer("any", run.id())) {
       writer.begin();
       sendRound(writer, log, "forger", 0);
       sendRound(writer, log, "victim-agent", 0);
@@ -284,7 +284,7 @@ class RelayServerTest {
   private static void evaluate(Membership member) {
     EventLog log = EventLog.of(member.cluster());
     RoundEvaluated figures = new RoundEvaluated(0, "evaluator", 10, 0.5, 1.0, 1.0, 0.1, null);
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
+    try (TransactionalWriter writer = log.writer("any", run.id())) {
       writer.begin();
       writer.sendByRun(
           Topic.METRICS, log.serdes().metrics, run.id(), new MetricEntry(run.id(), figures));
@@ -420,7 +420,7 @@ class RelayServerTest {
         };
     relay.close();
     try (var _ = new HttpPort("127.0.0.1", port, shared);
-        var _ = start(new EventLog(config, kafka.serdes()))) {
+        var _ = start(new EventLog(config, Transport.of(config), kafka.serdes()))) {
       var serde = EventLog.of(join("reader").cluster()).serdes().metrics;
 
       assertThatThrownBy(() -> serde.deserialize("metrics", new byte[] {0, 0, 0, 0, 7}))
@@ -436,7 +436,7 @@ class RelayServerTest {
   @Test
   void endlessUploadIsRefused() throws Exception {
     EventLog log = EventLog.of(join("endless").cluster());
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
+    try (TransactionalWriter writer = log.writer("any", run.id())) {
       writer.begin();
       assertThatThrownBy(
               () -> {
@@ -622,7 +622,7 @@ class RelayServerTest {
   @Test
   void recordThatIsTooLargeForItsRunIsRefused() throws Exception {
     EventLog log = EventLog.of(join("bulky").cluster());
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
+    try (TransactionalWriter writer = log.writer("any", run.id())) {
       writer.begin();
       writer.sendMetric(
           log.serdes(), new AgentPresent("bulky", "x".repeat(Topic.MIN_RECORD_BYTES)));
@@ -688,7 +688,7 @@ class RelayServerTest {
   }
 
   private static void append(Place place, String key, byte[] value) {
-    try (RecordSink sink = Transport.of(kafka.cluster()).sink("operator", Optional.empty())) {
+    try (RecordSink sink = kafka.transport().sink("operator", Optional.empty())) {
       sink.begin();
       sink.send(place, key, value);
       sink.commit();

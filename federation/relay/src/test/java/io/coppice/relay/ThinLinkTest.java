@@ -11,7 +11,6 @@ import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordSink;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.protocol.log.TransactionalWriter;
-import io.coppice.protocol.log.Transport;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
@@ -125,7 +124,7 @@ class ThinLinkTest {
   /** Writes values to all partitions in turn. Returns their digests. */
   private List<ByteBuffer> append(Topic topic, String run, int count, int bytes) {
     List<ByteBuffer> digests = new ArrayList<>();
-    try (RecordSink sink = Transport.of(kafka.cluster()).sink("operator", Optional.empty())) {
+    try (RecordSink sink = kafka.transport().sink("operator", Optional.empty())) {
       sink.begin();
       for (int shard = 0; shard < count; shard++) {
         byte[] value = new byte[bytes];
@@ -147,7 +146,7 @@ class ThinLinkTest {
 
   private static List<ByteBuffer> read(EventLog from, String run, Consumer<LogReader> follow) {
     List<Entry> entries = new ArrayList<>();
-    try (LogReader reader = new LogReader(from.cluster(), run)) {
+    try (LogReader reader = from.reader(run)) {
       follow.accept(reader);
       EventLog.readToEnd(reader, entries::add);
     }
@@ -155,7 +154,7 @@ class ThinLinkTest {
   }
 
   private void upload(int bytes, Consumer<TransactionalWriter> begin) {
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", name)) {
+    try (TransactionalWriter writer = log.writer("any", name)) {
       begin.accept(writer);
       writer.sendMetric(log.serdes(), new AgentPresent(name, text(bytes)));
       writer.commit();
@@ -213,8 +212,8 @@ class ThinLinkTest {
     link.beforeCut =
         () -> {
           link.cutEvery = Long.MAX_VALUE;
-          try (var writer = new TransactionalWriter(kafka.cluster(), "coordinator", name);
-              LogReader reader = new LogReader(log.cluster(), name)) {
+          try (var writer = kafka.writer("coordinator", name);
+              LogReader reader = log.reader(name)) {
             reader.followSince(List.of(Topic.ROUNDS), RecordSource.END);
             var named = new ContributorsNamed(7, CloseReason.DEADLINE, List.of(), Instant.now());
             writer.begin();
@@ -292,7 +291,7 @@ class ThinLinkTest {
                 way.awaitNews(stopped::get);
               }
             });
-    try (LogReader reader = new LogReader(log.cluster())) {
+    try (LogReader reader = log.reader()) {
       Thread.sleep(3000); // this partner and its run are still news
       reader.followSince(List.of(Topic.RUNS), RecordSource.END);
       long news = way.news();

@@ -84,8 +84,7 @@ abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Li
   /** Does what is due until there is nothing left to do or it is stopped. */
   void work() {
     String transactionalId = log.cluster().topicPrefix() + name() + "-" + run.id();
-    try (TransactionalWriter openWriter =
-            new TransactionalWriter(log.cluster(), transactionalId, run.id());
+    try (TransactionalWriter openWriter = log.writer(transactionalId, run.id());
         RunFollower openFollower = follow()) {
       writer = openWriter;
       follower = openFollower;

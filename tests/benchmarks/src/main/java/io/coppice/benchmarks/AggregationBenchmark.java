@@ -88,7 +88,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
     List<GeneratedRun> runs = new ArrayList<>();
     try (EmbeddedCluster cluster =
             EmbeddedCluster.start(directory, 0, 0, TopicCatalogue.Sizing.DEFAULT);
-        LogReader reader = new LogReader(cluster.config())) {
+        LogReader reader = EventLog.of(cluster.config()).reader()) {
       EventLog log = EventLog.of(cluster.config());
       try {
         for (int i = 0; i < instances; i++) {

@@ -93,7 +93,7 @@ final class GeneratedRun implements AutoCloseable {
             .mapToObj(a -> LocalPartners.agentId(a, count))
             .filter(agent -> !real.contains(agent))
             .toList();
-    writer = new TransactionalWriter(log.cluster(), id, id, Duration.ofMinutes(10));
+    writer = log.writer(id, id, Duration.ofMinutes(10));
     writer.begin();
     ByteBuffer publicKey = Signatures.encode(key.getPublic());
     agents.forEach(agent -> writer.sendJoin(serdes, agent, publicKey, _ -> {}));
@@ -217,7 +217,7 @@ final class GeneratedRun implements AutoCloseable {
       throws InterruptedException {
     TrainingPlan run =
         TrainingPlans.define(log, RunPlanner.plan(given, Facts.of(Purpose.OPERATOR)).named(id));
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
+    try (TransactionalWriter writer = log.writer("mask", run.id())) {
       writer.begin();
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), fullMask(run));
       writer.commit();

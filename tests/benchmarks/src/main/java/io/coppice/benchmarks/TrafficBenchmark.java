@@ -186,7 +186,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
       Overrides given = GeneratedRun.settings(agents, "model.network=logistic", "rounds=1000");
       List.of(settings).forEach(given::set);
       run = keep(new GeneratedRun(log, "benchmark", given, key, Set.of(agent, keeper)));
-      reader = keep(new LogReader(log.cluster()));
+      reader = keep(log.reader());
       List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.AGGREGATES, Topic.METRICS)
           .forEach(reader::followFromStart);
       start(way, agent, "agent", "--id=" + agent, "--data=" + data);

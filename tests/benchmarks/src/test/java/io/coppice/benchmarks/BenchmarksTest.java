@@ -76,7 +76,7 @@ class BenchmarksTest {
 
   /** Except for the definition, which a process also reads to check the log's format. */
   private static void assertEachRecordCameOnce(EventLog log, String downloaded) {
-    try (LogReader reader = new LogReader(log.cluster())) {
+    try (LogReader reader = log.reader()) {
       List.of(Topic.RUNS, Topic.ROUNDS, Topic.MASKS, Topic.AGGREGATES)
           .forEach(reader::followFromStart);
       EventLog.readToEnd(

@@ -41,7 +41,7 @@ class CommandsTest {
     kafka.command(run.id(), RunAction.STOP, "the lab moves", "ann@desk");
     kafka.command(run.id(), RunAction.RESUME, "", "");
     awaitCommands(run, 2);
-    try (LogReader reader = new LogReader(kafka.cluster());
+    try (LogReader reader = kafka.reader();
         EvidenceSource log = new KafkaEvidence(kafka)) {
       int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.COMMANDS));
       try (RecordCursor commands = log.read(run, Topic.COMMANDS, partition)) {

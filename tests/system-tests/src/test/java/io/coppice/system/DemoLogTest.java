@@ -412,7 +412,7 @@ class DemoLogTest {
    * position.
    */
   private LogPosition forgeAnAggregate(String runId) {
-    try (LogReader reader = new LogReader(log)) {
+    try (LogReader reader = EventLog.of(log).reader()) {
       LogSerdes serdes = new LogSerdes(log.newRegistry());
       TrainingPlan run = TrainingPlans.find(EventLog.of(log), Optional.of(runId)).orElseThrow();
       int partition = run.partitionOf(0, reader.partitions(Topic.AGGREGATES));
@@ -426,7 +426,7 @@ class DemoLogTest {
       last.getValues().put(3, (byte) (last.getValues().get(3) ^ 0x40));
       last.setDigest(ContentDigest.of(last));
       long end = reader.position(Topic.AGGREGATES, partition).getAsLong();
-      try (TransactionalWriter writer = new TransactionalWriter(log, "forger", last.getRunId())) {
+      try (TransactionalWriter writer = EventLog.of(log).writer("forger", last.getRunId())) {
         writer.begin();
         writer.sendByShard(
             run,

@@ -53,7 +53,7 @@ class EventfulRunTest {
     run =
         cluster.define(
             TestRuns.tiny("eventful", ROUNDS, new Participation(3, 2, 2000L, null)).build());
-    writer = new TransactionalWriter(cluster.config(), "misdeeds", run.id());
+    writer = cluster.kafka().writer("misdeeds", run.id());
   }
 
   @AfterEach

@@ -388,8 +388,7 @@ class ExplainTest {
     UpdateSubmitted greedy = Submissions.of(run.id(), 0, "agent-3");
     greedy.setWeight(1_000_000);
     greedy.setSignature(Signatures.sign(greedy, cluster.keys("agent-3").getPrivate()));
-    try (TransactionalWriter writer =
-        new TransactionalWriter(cluster.config(), "agent-3", run.id())) {
+    try (TransactionalWriter writer = cluster.kafka().writer("agent-3", run.id())) {
       writer.begin();
       writer.sendByRun(Topic.SUBMISSIONS, cluster.serdes().submissions, run.id(), greedy);
       writer.commit();
@@ -434,7 +433,7 @@ class ExplainTest {
             .setMaxWeight(100)
             .setPublicKey(Signatures.encode(cluster.keys(agent).getPublic()))
             .build();
-    try (TransactionalWriter writer = new TransactionalWriter(cluster.config(), agent, run.id())) {
+    try (TransactionalWriter writer = cluster.kafka().writer(agent, run.id())) {
       writer.begin();
       writer.sendByRun(
           Topic.AGENTS, cluster.serdes().agents, LogKeys.agent(run.id(), agent), joined);

@@ -27,7 +27,7 @@ final class HandmadeAgent implements AutoCloseable {
     this.cluster = cluster;
     this.run = run;
     this.id = id;
-    this.writer = new TransactionalWriter(cluster.config(), id, run.id());
+    this.writer = cluster.kafka().writer(id, run.id());
     cluster.join(writer, run, id, keys, 10, 10);
   }
 

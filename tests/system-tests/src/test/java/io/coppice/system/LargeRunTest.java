@@ -13,7 +13,6 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.AgentDuty;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.log.LogRecord;
-import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.Contributor;
@@ -217,7 +216,7 @@ class LargeRunTest {
   void lateAgentSendsAgainWhenTheRoundNeedsIt() throws Exception {
     TrainingPlan run = cluster.define(large("large-late", 1, 1_000, null).build());
     cluster.startAgent(run, "agent-0");
-    try (var writer = new TransactionalWriter(cluster.config(), "silent", run.id())) {
+    try (var writer = cluster.kafka().writer("silent", run.id())) {
       cluster.join(writer, run, "silent", cluster.keys("silent"), 1, 1);
     }
     begin(run, 2);

@@ -96,7 +96,7 @@ class LostStateTest {
   }
 
   private static TransactionalWriter writer(TrainingPlan run) {
-    return new TransactionalWriter(cluster.config(), "test." + run.id(), run.id());
+    return cluster.kafka().writer("test." + run.id(), run.id());
   }
 
   private static void lose(Loss loss) throws Exception {

@@ -99,8 +99,7 @@ class MetricsDocsTest {
 
   /** Writes a submission without the agent's signature. */
   private static void submitInTheNameOf(String agentId, LocalCluster cluster, TrainingPlan run) {
-    try (TransactionalWriter writer =
-        new TransactionalWriter(cluster.config(), "somebody-else", run.id())) {
+    try (TransactionalWriter writer = cluster.kafka().writer("somebody-else", run.id())) {
       writer.begin();
       writer.sendByRun(
           Topic.SUBMISSIONS,

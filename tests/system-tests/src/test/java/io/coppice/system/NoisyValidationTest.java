@@ -80,8 +80,7 @@ class NoisyValidationTest extends CoalitionStory {
   private void inventScore(String id, int round) throws InterruptedException {
     EventLog log = openLog();
     TrainingPlan run = TrainingPlans.find(log, Optional.of(id)).orElseThrow();
-    try (TransactionalWriter writer =
-        new TransactionalWriter(log.cluster(), "invented", run.id())) {
+    try (TransactionalWriter writer = log.writer("invented", run.id())) {
       writer.begin();
       writer.sendMetric(log.serdes(), new RoundValidated(round, 0.05, 0.005, 1.0, Validity.VALID));
       writer.commit();

@@ -83,7 +83,7 @@ class PoliciesTest {
         MaskPublished.newBuilder(log.masks().getLast()).setVersion(2).setEffectiveRound(3).build();
     forged.setDigest(ContentDigest.of(forged));
     String id = log.run().id();
-    try (TransactionalWriter writer = new TransactionalWriter(cluster.config(), "forger", id)) {
+    try (TransactionalWriter writer = cluster.kafka().writer("forger", id)) {
       writer.begin();
       writer.sendByRun(Topic.MASKS, cluster.serdes().masks, id, forged);
       writer.commit();

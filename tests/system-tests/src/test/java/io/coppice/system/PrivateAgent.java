@@ -47,7 +47,7 @@ final class PrivateAgent implements AutoCloseable {
   }
 
   private TransactionalWriter newWriter() {
-    return new TransactionalWriter(cluster.config(), "test." + id, run.id());
+    return cluster.kafka().writer("test." + id, run.id());
   }
 
   private RoundOpened awaitRound(int round) {

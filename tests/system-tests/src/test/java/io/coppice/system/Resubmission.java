@@ -37,7 +37,7 @@ final class Resubmission implements AutoCloseable {
     this.original = original;
     this.copy = copy;
     this.next = copy.firstRound();
-    this.writer = new TransactionalWriter(cluster.config(), "resubmission-" + copy.id(), copy.id());
+    this.writer = cluster.kafka().writer("resubmission-" + copy.id(), copy.id());
     writer.begin();
     for (AgentJoined joined : original.joins()) {
       writer.sendByRun(

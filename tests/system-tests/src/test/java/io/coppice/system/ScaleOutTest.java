@@ -48,8 +48,7 @@ class ScaleOutTest {
         JavaProcess newcomer = aggregator(cluster, "newcomer")) {
       cluster.awaitAggregators(2);
       TrainingPlan run = cluster.define(definition(runCoordinatedBy(cluster, "victim")));
-      try (TransactionalWriter writer =
-          new TransactionalWriter(cluster.config(), "agents", run.id(), Await.LIMIT)) {
+      try (TransactionalWriter writer = cluster.kafka().writer("agents", run.id(), Await.LIMIT)) {
         writer.begin();
         for (int agent = 0; agent < AGENTS; agent++) {
           writer.sendJoin(

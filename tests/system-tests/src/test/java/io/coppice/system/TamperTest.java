@@ -104,8 +104,7 @@ class TamperTest {
   private static void submitForged(LocalCluster cluster, TrainingPlan run) {
     UpdateSubmitted forged = Submissions.of(run.id(), 0, AGENT);
     forged.setSignature(ByteBuffer.allocate(64));
-    try (TransactionalWriter writer =
-        new TransactionalWriter(cluster.config(), "forger", run.id())) {
+    try (TransactionalWriter writer = cluster.kafka().writer("forger", run.id())) {
       writer.begin();
       writer.sendByRun(Topic.SUBMISSIONS, cluster.serdes().submissions, run.id(), forged);
       writer.commit();

@@ -70,7 +70,7 @@ public final class TailCommand extends Subcommand {
     UserError.checkAtLeast("--limit", limit, 1);
     try (StopSignal stop = new StopSignal();
         OpenLog open = follow ? stop.untilThere(err, log::open) : log.open();
-        LogReader reader = new LogReader(open.log().cluster())) {
+        LogReader reader = open.log().reader()) {
       long since = follow && !fromBeginning ? RecordSource.END : RecordSource.START;
       LogTail tail = new LogTail(reader, topics, since);
       Function<LogRecord, AttributedString> format = new TextFormat(topics)::line;

@@ -3,6 +3,7 @@ package io.coppice.console.tail;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RecordSource;
@@ -65,7 +66,7 @@ class LogTailTest {
     }
 
     List<Entry> read = new ArrayList<>();
-    try (LogReader reader = new LogReader(embedded.config())) {
+    try (LogReader reader = EventLog.of(embedded.config()).reader()) {
       LogTail tail = new LogTail(reader, topics, RecordSource.START);
       while (!tail.hasCaughtUp()) {
         read.addAll(tail.poll(POLL));
@@ -88,8 +89,8 @@ class LogTailTest {
   void followsOnlyNewRecords() throws Exception {
     Collection<Topic> topics = EnumSet.of(Topic.MASKS, Topic.CHECKPOINTS);
     try (KafkaProducer<String, byte[]> producer = newProducer();
-        LogReader reader = new LogReader(embedded.config());
-        LogReader whole = new LogReader(embedded.config())) {
+        LogReader reader = EventLog.of(embedded.config()).reader();
+        LogReader whole = EventLog.of(embedded.config()).reader()) {
       send(producer, Topic.MASKS, 0, new byte[] {1});
       producer.flush();
       LogTail now = new LogTail(reader, topics, RecordSource.END);
@@ -112,8 +113,8 @@ class LogTailTest {
     try (KafkaProducer<String, byte[]> producer = newProducer()) {
       send(producer, Topic.METRICS, 0, new byte[] {1});
       SharedReader shared = new SharedReader(embedded.config());
-      try (LogReader one = new LogReader(embedded.config());
-          LogReader other = new LogReader(embedded.config())) {
+      try (LogReader one = EventLog.of(embedded.config()).reader();
+          LogReader other = EventLog.of(embedded.config()).reader()) {
         try (shared) {
           for (LogReader reader : List.of(one, other)) {
             reader.followFromStart(Topic.METRICS);
@@ -156,7 +157,7 @@ class LogTailTest {
             "other.",
             config.clientProperties(),
             config.registryProperties());
-    try (LogReader reader = new LogReader(other)) {
+    try (LogReader reader = EventLog.of(other).reader()) {
       assertThat(reader.partitions(Topic.ROUNDS)).isZero();
       LogTail tail = new LogTail(reader, List.of(Topic.ROUNDS), RecordSource.START);
       assertThat(tail.hasCaughtUp()).isTrue();

@@ -45,12 +45,14 @@ import org.apache.avro.specific.SpecificRecord;
 /**
  * A cluster's log: finds runs and what they hold, and writes definitions and commands.
  *
+ * @param transport connects all its readers and writers
  * @param ledger the cache of definitions and ledgers that readers share; empty if each reader
  *     fetches for itself
  * @param observer sees every record that its readers return
  */
 public record EventLog(
     ClusterConfig cluster,
+    Transport transport,
     LogSerdes serdes,
     Optional<SharedLedger> ledger,
     Consumer<Entry> observer) {
@@ -60,41 +62,70 @@ public record EventLog(
 
   private static final Duration POLL = Duration.ofMillis(200);
 
-  public EventLog(ClusterConfig cluster, LogSerdes serdes) {
-    this(cluster, serdes, Optional.empty(), _ -> {});
+  public EventLog(ClusterConfig cluster, Transport transport, LogSerdes serdes) {
+    this(cluster, transport, serdes, Optional.empty(), _ -> {});
   }
 
   /** A cluster's log, with schemas from its registry. */
   public static EventLog of(ClusterConfig cluster) {
-    return new EventLog(cluster, new LogSerdes(Transport.of(cluster).registry()));
+    Transport transport = Transport.of(cluster);
+    return new EventLog(cluster, transport, new LogSerdes(transport.registry()));
   }
 
   /** Returns a copy whose readers download each definition and ledger entry only once. */
   public EventLog sharingLedger() {
-    return new EventLog(cluster, serdes, Optional.of(new SharedLedger(cluster)), observer);
+    return new EventLog(
+        cluster, transport, serdes, Optional.of(new SharedLedger(transport)), observer);
   }
 
   /** Returns a copy whose readers also show their records to a further observer. */
   public EventLog observedBy(Consumer<Entry> further) {
-    return new EventLog(cluster, serdes, ledger, observer.andThen(further));
+    return new EventLog(cluster, transport, serdes, ledger, observer.andThen(further));
+  }
+
+  /** Returns a copy whose readers fetch every record themselves, without an observer. */
+  public EventLog direct() {
+    return new EventLog(cluster, transport, serdes);
   }
 
   /** A reader that may leave out the records of other runs. */
   public LogReader reader(String runId) {
-    return reader(Transport.of(cluster).source(runId));
+    return reader(transport.source(runId));
   }
 
   /** A reader that is tuned to wait for new records; see {@link ClusterConfig#forFollowing}. */
   public LogReader follower() {
-    return reader(Transport.of(cluster.forFollowing()).source());
+    return reader(transport.followingSource());
   }
 
-  private LogReader reader() {
-    return reader(Transport.of(cluster).source());
+  /** A reader of the records of all runs. */
+  public LogReader reader() {
+    return reader(transport.source());
   }
 
   private LogReader reader(RecordSource own) {
     return new LogReader(ledger.map(shared -> shared.around(own)).orElse(own), observer);
+  }
+
+  /**
+   * Opens a writer of a run's records, which fences any earlier writer with the same id.
+   *
+   * @param transactionalId must be the same after a restart
+   */
+  public TransactionalWriter writer(String transactionalId, String runId) {
+    return new TransactionalWriter(
+        cluster, transport.sink(transactionalId, Optional.empty()), runId);
+  }
+
+  /**
+   * Like {@link #writer(String, String)}, with a timeout.
+   *
+   * @param longest the brokers abort a transaction after this time, unless the client properties
+   *     set {@code transaction.timeout.ms}
+   */
+  public TransactionalWriter writer(String transactionalId, String runId, Duration longest) {
+    return new TransactionalWriter(
+        cluster, transport.sink(transactionalId, Optional.of(longest)), runId);
   }
 
   /** Passes on all records up to the end that the log had when the reader started. */
@@ -133,7 +164,6 @@ public record EventLog(
    * @throws UserError if the log has a ledger, and all its runs have another {@link LogFormat}
    */
   public void checkFormat() {
-    Transport transport = Transport.of(cluster);
     Set<Integer> formats = new HashSet<>();
     RecordSource source = transport.source();
     try (LogReader reader = new LogReader(source, _ -> {})) {
@@ -217,8 +247,8 @@ public record EventLog(
     long since;
     try (TransactionalWriter writer =
         run.getModel() == null
-            ? writer(id)
-            : new TransactionalWriter(cluster, transactionalId(id), id, MAX_UPLOAD_TIME)) {
+            ? operatorWriter(id)
+            : writer(transactionalId(id), id, MAX_UPLOAD_TIME)) {
       writer.begin();
       if (run.getModel() != null) {
         RunDefinition planned = RunDefinition.stated(run, 0);
@@ -233,12 +263,12 @@ public record EventLog(
     }
     // A commit returns before readers see its records. Opening another writer with the same
     // transactional id waits until they are visible.
-    writer(id).close();
+    operatorWriter(id).close();
     return RunDefinition.stated(run, since);
   }
 
-  private TransactionalWriter writer(String runId) {
-    return new TransactionalWriter(cluster, transactionalId(runId), runId);
+  private TransactionalWriter operatorWriter(String runId) {
+    return writer(transactionalId(runId), runId);
   }
 
   private String transactionalId(String runId) {
@@ -269,7 +299,7 @@ public record EventLog(
             runId, action, reason, issuer, Instant.now().truncatedTo(ChronoUnit.MILLIS), agentId);
     Failures.throwIf(RunCommands.fault(command), IllegalArgumentException::new);
     checkArgument(!find(Optional.of(runId)).isEmpty(), "There is no run %s.", runId);
-    try (TransactionalWriter writer = writer(runId)) {
+    try (TransactionalWriter writer = operatorWriter(runId)) {
       writer.begin();
       writer.sendByRun(Topic.COMMANDS, serdes.commands, runId, command);
       writer.commit();
@@ -278,7 +308,7 @@ public record EventLog(
 
   /** Writes an event of the operator to the topic {@code metrics}. */
   public void tell(String runId, SpecificRecord event) {
-    try (TransactionalWriter writer = writer(runId)) {
+    try (TransactionalWriter writer = operatorWriter(runId)) {
       writer.begin();
       writer.sendMetric(serdes, event);
       writer.commit();
@@ -293,7 +323,7 @@ public record EventLog(
    * @throws UserError if the run is archived, and records were deleted
    */
   public void checkNotArchived(RunDefinition run) {
-    try (RecordSource source = Transport.of(cluster).source()) {
+    try (RecordSource source = transport.source()) {
       List<Place> places =
           IntStream.range(0, source.partitions(Topic.UPDATES))
               .boxed()

@@ -54,11 +54,11 @@ public final class KafkaEvidence implements EvidenceSource {
     this.log = log;
     this.runs = runs;
     this.isShared = isShared;
-    this.common = new Connection(isShared ? reader(runs.getFirst()) : new LogReader(log.cluster()));
+    this.common = new Connection(isShared ? reader(runs.getFirst()) : log.direct().reader());
   }
 
   private LogReader reader(RunDefinition run) {
-    return new LogReader(log.cluster(), run.id());
+    return log.direct().reader(run.id());
   }
 
   /**

@@ -14,6 +14,11 @@ record KafkaTransport(ClusterConfig cluster) implements Transport {
     return SharedReader.source(cluster).orElseGet(() -> new KafkaSource(cluster));
   }
 
+  @Override
+  public RecordSource followingSource() {
+    return new KafkaTransport(cluster.forFollowing()).source();
+  }
+
   /**
    * Opens a transactional producer. {@code transaction.timeout.ms} in the client properties
    * overrides {@code longest}.

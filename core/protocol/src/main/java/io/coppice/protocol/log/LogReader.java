@@ -1,6 +1,5 @@
 package io.coppice.protocol.log;
 
-import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Collection;
@@ -57,15 +56,6 @@ public final class LogReader implements AutoCloseable {
 
   private final Set<Place> paused = new HashSet<>();
   private long lag;
-
-  public LogReader(ClusterConfig cluster) {
-    this(Transport.of(cluster).source(), _ -> {});
-  }
-
-  /** A reader that may leave out the records of other runs. */
-  public LogReader(ClusterConfig cluster, String runId) {
-    this(Transport.of(cluster).source(runId), _ -> {});
-  }
 
   /**
    * Reads from a source, and closes it at the end.

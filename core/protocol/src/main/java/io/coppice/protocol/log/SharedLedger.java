@@ -2,7 +2,6 @@ package io.coppice.protocol.log;
 
 import io.coppice.common.Failures;
 import io.coppice.protocol.log.RecordSource.Fetched;
-import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Collection;
@@ -37,7 +36,7 @@ public final class SharedLedger {
    */
   private static final Duration TURN = Duration.ofMillis(200);
 
-  private final ClusterConfig cluster;
+  private final Transport transport;
   private final Lock fetching = new ReentrantLock(true);
   private volatile LogTail tail = new LogTail(MEMORY_BYTES);
 
@@ -46,8 +45,8 @@ public final class SharedLedger {
   /** The shared connection, which a fetch opens if it is null. Guarded by {@link #fetching}. */
   private RecordSource upstream;
 
-  SharedLedger(ClusterConfig cluster) {
-    this.cluster = cluster;
+  SharedLedger(Transport transport) {
+    this.transport = transport;
   }
 
   /**
@@ -99,7 +98,7 @@ public final class SharedLedger {
     }
     try {
       if (known == tail) {
-        upstream = upstream == null ? Transport.of(cluster.forFollowing()).source() : upstream;
+        upstream = upstream == null ? transport.followingSource() : upstream;
         known.add(upstream.fetch(known.next(), atMost));
       }
     } catch (RuntimeException e) {

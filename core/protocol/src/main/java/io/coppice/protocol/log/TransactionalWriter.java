@@ -9,11 +9,9 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.apache.avro.specific.SpecificRecord;
@@ -30,28 +28,10 @@ public final class TransactionalWriter implements AutoCloseable {
   private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
   private long bytesWritten;
 
-  /**
-   * @param transactionalId must be the same after a restart
-   */
-  public TransactionalWriter(ClusterConfig cluster, String transactionalId, String runId) {
-    this(cluster, transactionalId, runId, Optional.empty());
-  }
-
-  /**
-   * @param transactionalId must be the same after a restart
-   * @param longest the brokers abort a transaction after this time, unless the client properties
-   *     set {@code transaction.timeout.ms}
-   */
-  public TransactionalWriter(
-      ClusterConfig cluster, String transactionalId, String runId, Duration longest) {
-    this(cluster, transactionalId, runId, Optional.of(longest));
-  }
-
-  private TransactionalWriter(
-      ClusterConfig cluster, String transactionalId, String runId, Optional<Duration> longest) {
+  TransactionalWriter(ClusterConfig cluster, RecordSink sink, String runId) {
     this.cluster = cluster;
     this.runId = runId;
-    this.sink = Transport.of(cluster).sink(transactionalId, longest);
+    this.sink = sink;
   }
 
   public int partitions(Topic topic) {

@@ -32,6 +32,11 @@ public interface Transport {
     return source();
   }
 
+  /** A source that is tuned to wait for new records. */
+  default RecordSource followingSource() {
+    return source();
+  }
+
   /**
    * @param id must be the same after a restart. A new sink with this id fences the old one and
    *     aborts its open transaction

@@ -211,9 +211,7 @@ public final class RunView implements AutoCloseable {
     Map<String, RunView> views = new LinkedHashMap<>();
     if (!runs.isEmpty()) {
       try (LogReader reader =
-          runs.size() == 1
-              ? new LogReader(log.cluster(), runs.getFirst().id())
-              : new LogReader(log.cluster())) {
+          runs.size() == 1 ? log.direct().reader(runs.getFirst().id()) : log.direct().reader()) {
         for (TrainingPlan run : runs) {
           views.put(run.id(), new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log)));
         }

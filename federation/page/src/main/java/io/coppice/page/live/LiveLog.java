@@ -92,7 +92,7 @@ public final class LiveLog implements AutoCloseable {
 
     @Override
     public void run() {
-      try (LogReader reader = new LogReader(log.cluster())) {
+      try (LogReader reader = log.reader()) {
         runs = state;
         // The ledger names the agents, so it is read before their reports.
         readWhole(reader, Topic.RUNS);

@@ -63,7 +63,7 @@ final class MaskStore {
   }
 
   private MaskPublished read(LogPosition position) {
-    try (LogReader reader = new LogReader(log.cluster())) {
+    try (LogReader reader = log.reader()) {
       reader.followFrom(position.topic(), position.partition(), position.offset());
       while (!reader.hasReachedEnd()) {
         for (Entry entry : reader.poll(POLL)) {

@@ -56,7 +56,7 @@ class StoppedRunTest {
       EventLog log = EventLog.of(embedded.config());
       TrainingPlan run = TrainingPlans.define(log, Definitions.run("watched").build());
       try (RunView view = new RunView(log, run);
-          TransactionalWriter writer = new TransactionalWriter(log.cluster(), "ledger", run.id());
+          TransactionalWriter writer = log.writer("ledger", run.id());
           RunDisplay plain = new PlainDisplay(new PrintWriter(printed), Duration.ofDays(1))) {
         plain.show(view);
         assertThat(view.isStopped()).isFalse();
@@ -120,7 +120,7 @@ class StoppedRunTest {
     MaskPublished mask = new MaskPublished();
     mask.setLayers(LogTensors.toLog(full));
     mask.setActiveParameters(full.activeParameters());
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "ledger", run.id())) {
+    try (TransactionalWriter writer = log.writer("ledger", run.id())) {
       Consumer<Object> ledger =
           event -> {
             state.apply(new LedgerEntry(run.id(), event));
