@@ -8,6 +8,7 @@ import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredRecord;
+import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.StartModel;
@@ -278,7 +279,12 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       return;
     }
     if (submissions == null) {
-      submissions = new Submissions(log, run, opened.getOpenedAt().toEpochMilli(), this::ignored);
+      submissions =
+          new Submissions(
+              run,
+              log.reader(run.id()),
+              new RunRecords(log.serdes(), run, this::ignored),
+              opened.getOpenedAt().toEpochMilli());
     }
     Map<ByteBuffer, UpdateSubmitted> updates = submissions.of(named, () -> stopped);
     if (stopped) {

@@ -3,8 +3,6 @@ package io.coppice.keeper;
 import static java.util.stream.Collectors.toSet;
 
 import io.coppice.protocol.RunDefinition;
-import io.coppice.protocol.log.EventLog;
-import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TrainingPlan;
@@ -17,15 +15,17 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
- * Finds the submissions that a ledger entry names. It reads them only then, and keeps none: anybody
- * may write submissions, and they must not fill the keeper's memory.
+ * Finds the submissions that a ledger entry names. It reads them only then, and holds at most one
+ * poll of others: anybody may write submissions, and they must not fill the keeper's memory.
  */
 final class Submissions implements AutoCloseable {
 
@@ -35,13 +35,16 @@ final class Submissions implements AutoCloseable {
   private final RunRecords records;
   private final LogReader reader;
 
+  /** The rest of the last poll, which may hold submissions of later rounds. */
+  private final Queue<LogReader.Entry> unread = new ArrayDeque<>();
+
   /**
    * @param since timestamp in milliseconds; older submissions are not needed
    */
-  Submissions(EventLog log, TrainingPlan run, long since, IgnoredRecord.Listener ignored) {
+  Submissions(TrainingPlan run, LogReader reader, RunRecords records, long since) {
     this.run = run;
-    this.records = new RunRecords(log.serdes(), run, ignored);
-    this.reader = log.reader(run.id());
+    this.records = records;
+    this.reader = reader;
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.SUBMISSIONS));
     reader.followSince(
         List.of(Topic.SUBMISSIONS), partition, since - RunDefinition.CLOCK_SLACK_MILLIS);
@@ -59,18 +62,20 @@ final class Submissions implements AutoCloseable {
         named.getContributors().stream().map(Contributor::getSubmissionDigest).collect(toSet());
     Map<ByteBuffer, UpdateSubmitted> found = new HashMap<>();
     while (found.size() < wanted.size() && !stopped.getAsBoolean()) {
-      for (LogReader.Entry entry : reader.poll(POLL)) {
-        if (run.id().equals(entry.key())) {
-          records
-              .submission(entry)
-              .ifPresent(
-                  submission -> {
-                    ByteBuffer digest = ContentDigest.of(submission);
-                    if (wanted.contains(digest) && isSigned(submission)) {
-                      found.put(digest, submission);
-                    }
-                  });
-        }
+      if (unread.isEmpty()) {
+        reader.poll(POLL).stream()
+            .filter(entry -> run.id().equals(entry.key()))
+            .forEach(unread::add);
+      } else {
+        records
+            .submission(unread.remove())
+            .ifPresent(
+                submission -> {
+                  ByteBuffer digest = ContentDigest.of(submission);
+                  if (wanted.contains(digest) && isSigned(submission)) {
+                    found.put(digest, submission);
+                  }
+                });
       }
     }
     return found;
