@@ -13,4 +13,9 @@ public final class Buffers {
     buffer.get(buffer.position(), bytes);
     return bytes;
   }
+
+  /** Like {@link #toArray}, as a new buffer. */
+  public static ByteBuffer copy(ByteBuffer buffer) {
+    return ByteBuffer.wrap(toArray(buffer));
+  }
 }

@@ -12,17 +12,24 @@ import io.coppice.planner.Overrides;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.CostModel;
 import io.coppice.schemas.Architecture;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Definitions;
+import io.coppice.testing.Partners;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class RunDefinitionTest {
@@ -155,5 +162,27 @@ class RunDefinitionTest {
     assertThatThrownBy(() -> TrainingPlan.of(unknown, 0))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("resnet");
+  }
+
+  @Test
+  void callersCannotChangeItsKeysOrDigests() {
+    var agents = new TreeMap<>(Map.of("a", Definitions.anyKey()));
+    TrainingRun record = new Partners("east").makePrivate(Definitions.run("run"), agents).build();
+    TrainingRun before = TrainingRun.newBuilder(record).build();
+    RunDefinition run = RunDefinition.stated(record, 0);
+    TrainingRun copy = RecordCopies.of(run.definition());
+    assertThat(copy).isEqualTo(before);
+
+    Stream.of(
+            run.digestBytes(),
+            run.trustedKey("a").orElseThrow(),
+            run.trusted("a").orElseThrow().getVoucher(),
+            run.partnerKey("east").orElseThrow(),
+            run.partners().iterator().next().getPublicKey(),
+            copy.getTrustedKeys().getFirst().getPublicKey())
+        .forEach(buffer -> buffer.putLong(0));
+
+    assertThat(run.definition()).isEqualTo(before);
+    assertThat(run.digestBytes()).isEqualTo(ContentDigest.of(before));
   }
 }

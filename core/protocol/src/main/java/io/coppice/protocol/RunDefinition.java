@@ -2,6 +2,7 @@ package io.coppice.protocol;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Buffers;
 import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.Shards;
@@ -18,6 +19,7 @@ import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Privacy;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -40,7 +42,9 @@ import java.util.stream.Stream;
 
 /**
  * A run's definition, and what follows from it for the log: who takes part, and which masks and
- * vectors each round has. It needs neither the run's algorithm nor its network. Immutable.
+ * vectors each round has. It needs neither the run's algorithm nor its network.
+ *
+ * <p>Threads may share it, because it never changes, and returns copies of its keys and digests.
  */
 public class RunDefinition {
 
@@ -116,7 +120,10 @@ public class RunDefinition {
     return new RunDefinition(run, since, LogTensors.layout(run.getUpdates().getTensors()));
   }
 
-  /** The record in the topic {@code runs}. Do not change it. */
+  /**
+   * The record in the topic {@code runs}. All callers share it, so only read it. To change it or
+   * pass it to a builder, first copy it with {@link RecordCopies}.
+   */
   public TrainingRun definition() {
     return definition;
   }
@@ -147,7 +154,7 @@ public class RunDefinition {
     if (digest == null) {
       digest = ContentDigest.of(definition);
     }
-    return digest.duplicate();
+    return Buffers.copy(digest);
   }
 
   @Override
@@ -274,7 +281,7 @@ public class RunDefinition {
       int middle = (low + high) >>> 1;
       int order = keys.get(middle).getAgentId().compareTo(agentId);
       if (order == 0) {
-        return Optional.of(keys.get(middle));
+        return Optional.of(RecordCopies.of(keys.get(middle)));
       } else if (order < 0) {
         low = middle + 1;
       } else {
@@ -306,7 +313,9 @@ public class RunDefinition {
 
   /** The round of another run that this one continues from, if any. */
   public Optional<EarlierRound> continuesFrom() {
-    return Optional.ofNullable(definition.getModel()).map(ModelDefinition::getFrom);
+    return Optional.ofNullable(definition.getModel())
+        .map(ModelDefinition::getFrom)
+        .map(RecordCopies::of);
   }
 
   /**
@@ -353,14 +362,18 @@ public class RunDefinition {
 
   /** The partners of a private run; none in an open run. */
   public Set<Partner> partners() {
-    return isPrivate() ? Set.copyOf(definition.getPrivacy().getPartners()) : Set.of();
+    return isPrivate()
+        ? definition.getPrivacy().getPartners().stream()
+            .map(RecordCopies::of)
+            .collect(Collectors.toUnmodifiableSet())
+        : Set.of();
   }
 
   /** The key of a partner of a private run. */
   public Optional<ByteBuffer> partnerKey(String partner) {
     return definition.getPrivacy().getPartners().stream()
         .filter(known -> known.getName().equals(partner))
-        .map(Partner::getPublicKey)
+        .map(known -> Buffers.copy(known.getPublicKey()))
         .findFirst();
   }
 

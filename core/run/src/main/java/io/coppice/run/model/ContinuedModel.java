@@ -17,6 +17,7 @@ import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;
@@ -73,7 +74,7 @@ public final class ContinuedModel {
     if (old.onnx() != null) {
       return Optional.of(OnnxNetwork.of(old.onnx()).withClasses(classes));
     }
-    TrainingRun wider = TrainingRun.newBuilder(earlier.definition()).build();
+    TrainingRun wider = RecordCopies.of(earlier.definition());
     wider.getArchitecture().setClasses(classes);
     return Optional.of(TrainingPlan.architecture(wider));
   }
@@ -124,6 +125,8 @@ public final class ContinuedModel {
 
   /** Definitions may leave out numbered classes and the usual scaling. */
   private static TrainingRun explicit(TrainingRun run) {
-    return TrainingRun.newBuilder(run).setData(LogData.write(LogData.read(run))).build();
+    TrainingRun copy = RecordCopies.of(run);
+    copy.setData(LogData.write(LogData.read(run)));
+    return copy;
   }
 }

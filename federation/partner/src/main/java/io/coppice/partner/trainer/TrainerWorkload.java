@@ -20,8 +20,8 @@ import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.RoundEvaluated;
-import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -92,7 +92,7 @@ public final class TrainerWorkload implements Workload {
         run,
         () -> {
           try {
-            trainer.prepare(TrainingRun.newBuilder(run.definition()).build());
+            trainer.prepare(RecordCopies.of(run.definition()));
             return null;
           } catch (IllegalArgumentException e) {
             throw unfit(run, e.getMessage());
