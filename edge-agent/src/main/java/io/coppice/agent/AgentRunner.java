@@ -31,7 +31,7 @@ public final class AgentRunner extends RestartingWorker<EdgeAgent> {
     super(
         identity.agentId(),
         () -> RunContext.ofAgent(identity.agentId()),
-        () -> new EdgeAgent(log, run, identity, workload, device, link, metrics),
+        () -> new EdgeAgent(log, run, identity, workload, device, link, metrics, System::nanoTime),
         metrics.failures());
     this.run = run;
     this.metrics = metrics;

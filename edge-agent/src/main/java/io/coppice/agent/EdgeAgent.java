@@ -62,6 +62,7 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -116,7 +117,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
   private final Set<String> joinedAgents = new HashSet<>();
 
   private boolean hasBegun;
-  private final TimeLimit limit = new TimeLimit(System::nanoTime);
+  private final TimeLimit limit;
+  private final LongSupplier nanos;
 
   /** The agent's own data, as the run numbers and scales them. */
   private Workload.Prepared data;
@@ -171,6 +173,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
    *
    * @param workload provides the samples, and computes the updates
    * @param device shared with the other agents and runs of this process
+   * @param nanos a monotonic clock, such as {@link System#nanoTime}
    */
   public EdgeAgent(
       EventLog log,
@@ -179,7 +182,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
       Workload workload,
       SharedDevice device,
       DeviceLink link,
-      AgentMetrics metrics) {
+      AgentMetrics metrics,
+      LongSupplier nanos) {
     this.log = log.observedBy(this::count);
     this.followed = log;
     this.run = run;
@@ -188,6 +192,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
     this.device = device;
     this.link = link;
     this.metrics = metrics;
+    this.nanos = nanos;
+    this.limit = new TimeLimit(nanos);
     this.timer = new LinkTimer(run::statesCostIn, this::probe);
     this.duty = new AgentDuty(run, identity.agentId());
     this.basis =
@@ -391,11 +397,12 @@ public final class EdgeAgent extends RestartingWorker.Work {
     byte[] incompressible = new byte[padding];
     ThreadLocalRandom.current().nextBytes(incompressible);
     awaitLink();
-    long start = System.nanoTime();
+    long start = nanos.getAsLong();
     long before = writer.bytesWritten();
     report(new LinkProbe(identity.agentId(), ByteBuffer.wrap(incompressible)));
     awaitLink();
-    return new LinkTimer.Transfer(writer.bytesWritten() - before, ClientUpdate.secondsSince(start));
+    return new LinkTimer.Transfer(
+        writer.bytesWritten() - before, (nanos.getAsLong() - start) / 1e9);
   }
 
   /**
@@ -525,14 +532,14 @@ public final class EdgeAgent extends RestartingWorker.Work {
    * the agent was stopped.
    */
   private boolean upload(ClientUpdate update) throws InterruptedException {
-    long start = System.nanoTime();
+    long start = nanos.getAsLong();
     try {
       submit(update);
-      limit.uploaded(ClientUpdate.secondsSince(start));
+      limit.uploaded((nanos.getAsLong() - start) / 1e9);
       return true;
     } catch (CancellationException e) {
       timer.gaveUp();
-      limit.gaveUp(ClientUpdate.secondsSince(start));
+      limit.gaveUp((nanos.getAsLong() - start) / 1e9);
       return false;
     } finally {
       duty.answered(update.round());
@@ -640,7 +647,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     decision.enforce();
     UpdateRecords records = records(update);
     awaitLink();
-    long start = System.nanoTime();
+    long start = nanos.getAsLong();
     long before = writer.bytesWritten();
     writer.beginUpdate(update.round(), () -> stopped);
     records.send(writer, log.serdes());
@@ -662,7 +669,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     writer.commit();
     timer.uploaded(
         update.round(),
-        new LinkTimer.Transfer(writer.bytesWritten() - before, ClientUpdate.secondsSince(start)));
+        new LinkTimer.Transfer(writer.bytesWritten() - before, (nanos.getAsLong() - start) / 1e9));
     bytesUpReported += bytesUp;
     bytesDownReported += bytesDown;
     duty.sent(update.round());

@@ -12,6 +12,7 @@ import io.coppice.service.RunService;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -60,7 +61,8 @@ public final class KeeperService extends RunService {
             () -> RunContext.of(run.id()),
             () ->
                 plan.isPresent()
-                    ? new RunUnblinder(log, plan.get(), identity, file, meters)
+                    ? new RunUnblinder(
+                        log, plan.get(), identity, file, meters, InstantSource.system())
                     : new DefinitionRefusal(identity.in(log, run)),
             failures));
   }

@@ -34,6 +34,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.Map;
@@ -56,6 +57,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private final KeeperIdentity identity;
   private final Path file;
   private final Meters meters;
+  private final InstantSource clock;
   private final RoundChecks checks;
 
   private KeeperMemory memory;
@@ -102,12 +104,19 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   /**
    * @param file the keeper's memory of this run
    */
-  RunUnblinder(EventLog log, TrainingPlan run, KeeperIdentity identity, Path file, Meters meters) {
+  RunUnblinder(
+      EventLog log,
+      TrainingPlan run,
+      KeeperIdentity identity,
+      Path file,
+      Meters meters,
+      InstantSource clock) {
     this.log = log;
     this.run = run;
     this.identity = identity;
     this.file = file;
     this.meters = meters;
+    this.clock = clock;
     this.checks = new RoundChecks(run, identity.consent()::knows);
   }
 
@@ -223,7 +232,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     }
     Instant stuck = opened.getDeadlineAt().plus(run.patience().orElseThrow());
     return follower.fold().nextRound() >= state.round()
-        && (state.lastClosedRound() + 1 >= backIn || Instant.now().isAfter(stuck));
+        && (state.lastClosedRound() + 1 >= backIn || clock.instant().isAfter(stuck));
   }
 
   /** Verifies new rounds, if their last record is there. */
@@ -248,7 +257,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       if (hasWaited && question.isPresent()) {
         return; // the owner may take days; the vouchers are checked again after the answer
       }
-      Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC))
+      Voucher.fault(run.definition(), LocalDate.ofInstant(clock.instant(), ZoneOffset.UTC))
           .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
       if (objection().isPresent()) {
         return;

@@ -117,7 +117,8 @@ class AgentServiceTest {
             Workload.of(_ -> AgentData.of(cluster.share(AGENT))),
             device,
             DeviceLink.UNLIMITED,
-            new AgentMetrics(meters, AGENT, run.id()));
+            new AgentMetrics(meters, AGENT, run.id()),
+            System::nanoTime);
     CompletableFuture<Void> end = CompletableFuture.runAsync(older::run);
     try {
       Await.until("the agent leaves", end::isDone, () -> older.phase().toString());
