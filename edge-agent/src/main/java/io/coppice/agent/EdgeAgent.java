@@ -143,6 +143,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
   /** The open round; null between rounds. */
   private RoundOpened open;
 
+  /** A round below its quorum opens again, but keeps its earlier submissions. */
+  private Instant submissionsSince;
+
   private final AgentDuty duty;
 
   /** Whether the agent was silent in a round. It is not asked again until it rejoins. */
@@ -476,7 +479,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
    * signature, because others may submit in the agent's name.
    */
   private void findOwnSubmission() {
-    log.submissions(run, open.getOpenedAt().toEpochMilli()).stream()
+    log.submissions(run, submissionsSince.toEpochMilli()).stream()
         .filter(submission -> submission.getAgentId().equals(identity.agentId()))
         .filter(this::isSignedByThisAgent)
         .forEach(submission -> duty.answered(submission.getRound()));
@@ -734,6 +737,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
         case LedgerEvent.KeeperJoined(var joined) ->
             keepers.put(joined.getKeeper(), joined.getKeys());
         case LedgerEvent.Opened(var opened) -> {
+          if (open == null || TrainingPlan.isInitialPruning(opened.getRound())) {
+            submissionsSince = opened.getOpenedAt();
+          }
           open = opened;
           limit.opened(opened);
         }

@@ -80,6 +80,9 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private boolean joining;
   private RoundOpened opened;
 
+  /** A round below its quorum opens again, but keeps its earlier submissions. */
+  private Instant firstOpenedAt;
+
   /** Rounds that were dropped because this keeper was silent. */
   private int droppedRounds;
 
@@ -293,7 +296,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
               run,
               log.reader(run.id()),
               new RunRecords(log.serdes(), run, this::ignored),
-              opened.getOpenedAt().toEpochMilli());
+              firstOpenedAt.toEpochMilli());
     }
     Map<ByteBuffer, UpdateSubmitted> updates = submissions.of(named, () -> stopped);
     if (stopped) {
@@ -366,7 +369,12 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     switch (event) {
       case LedgerEvent.KeeperJoined(var joined) when joined.getKeeper().equals(identity.name()) ->
           joined(joined.getKeys());
-      case LedgerEvent.Opened(var round) -> opened = round;
+      case LedgerEvent.Opened(var round) -> {
+        if (opened == null || opened.getRound() != round.getRound()) {
+          firstOpenedAt = round.getOpenedAt();
+        }
+        opened = round;
+      }
       case LedgerEvent.Named(var named) ->
           due = run.keepers(opened).contains(identity.name()) ? named : null;
       case LedgerEvent.Closed(var closed) -> closed(closed);
