@@ -61,6 +61,21 @@
       <artifactId>coppice-audit</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-edge-agent</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-keeper</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-pruning-service</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

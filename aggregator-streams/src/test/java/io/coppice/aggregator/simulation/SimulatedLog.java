@@ -27,12 +27,17 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
 
 /** The brokers of a simulation: their clock, and the log as writers and the audit see it. */
@@ -47,6 +52,9 @@ final class SimulatedLog implements EvidenceSource {
 
   final MemoryLog records = new MemoryLog();
   final Sizing sizing;
+
+  /** How many writers each transactional id has had. Only the newest may commit. */
+  final Map<String, Integer> epochs = new HashMap<>();
 
   /** Milliseconds since the epoch. */
   long now = 1_000_000_000;
@@ -106,8 +114,25 @@ final class SimulatedLog implements EvidenceSource {
         .toList();
   }
 
+  /** The decoded values of {@link #all} records of a topic. */
+  <T> Stream<T> values(Topic topic, Class<T> type) {
+    return all(topic).stream()
+        .map(record -> type.cast(LogRecord.of(entry(record), SERDES).value()));
+  }
+
+  /** Prints ledger and submissions among the lines of a trace, which start with timestamps. */
+  void print(List<String> trace) {
+    List<String> lines = new ArrayList<>(trace);
+    for (Topic topic : List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.SUBMISSIONS, Topic.REJECTS)) {
+      all(topic).forEach(record -> lines.add(describe(record)));
+    }
+    lines.stream()
+        .sorted(Comparator.comparing(line -> Long.valueOf(line.split(" ", 2)[0])))
+        .forEach(System.out::println);
+  }
+
   /** One line about a record, which starts with its timestamp. */
-  String describe(RawRecord record) {
+  private String describe(RawRecord record) {
     Object what =
         switch (LogRecord.of(entry(record), SERDES).value()) {
           case LedgerEntry e when e.getEvent() instanceof UpdateRejected rejected ->
@@ -131,7 +156,7 @@ final class SimulatedLog implements EvidenceSource {
     return "%d     %s %.200s".formatted(record.timestamp(), record.position(), what);
   }
 
-  private static LogReader.Entry entry(RawRecord r) {
+  static LogReader.Entry entry(RawRecord r) {
     String key = r.key() == null ? null : new String(r.key(), UTF_8);
     return new LogReader.Entry(r.topic(), r.partition(), r.offset(), r.timestamp(), key, r.value());
   }

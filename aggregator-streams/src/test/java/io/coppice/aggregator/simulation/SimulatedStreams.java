@@ -4,8 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorDriver;
+import io.coppice.aggregator.AggregatorTopology;
 import io.coppice.aggregator.MockTask;
+import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.task.RawRecord;
+import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.protocol.log.Place;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
@@ -47,15 +50,28 @@ final class SimulatedStreams extends Topology {
 
   private record Output(Place place, byte[] key, byte[] value, Headers headers) {}
 
-  final List<Task> tasks = new ArrayList<>();
-
+  private final List<Task> tasks = new ArrayList<>();
   private final SimulatedLog log;
   private final Map<String, Sink> sinks = new HashMap<>();
   private List<Topic> sources;
   private ProcessorSupplier<byte[], byte[], byte[], SpecificRecord> processors;
 
-  SimulatedStreams(SimulatedLog log) {
+  private SimulatedStreams(SimulatedLog log) {
     this.log = log;
+  }
+
+  /** The tasks of the real aggregator on a log. */
+  static List<Task> aggregator(SimulatedLog log, Telemetry telemetry) {
+    SimulatedStreams streams = new SimulatedStreams(log);
+    AggregatorTopology.build(
+        streams,
+        new TaskSetup(
+            AggregatorDriver.PREFIX,
+            SimulatedLog.SERDES,
+            log.sizing,
+            () -> log.records,
+            telemetry));
+    return streams.tasks;
   }
 
   private static Topic topic(String name) {

@@ -5,12 +5,9 @@ import static io.coppice.aggregator.simulation.SimulatedLog.SERDES;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.aggregator.AggregatorDriver;
-import io.coppice.aggregator.AggregatorTopology;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.simulation.SimulatedStreams.Task;
 import io.coppice.aggregator.task.RawRecord;
-import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.protocol.ledger.Phase;
@@ -92,11 +89,7 @@ final class Simulation {
                 Optional.empty(),
                 Topic.MIN_RECORD_BYTES));
     attacker = new Attacker(log, random);
-    SimulatedStreams streams = new SimulatedStreams(log);
-    AggregatorTopology.build(
-        streams,
-        new TaskSetup(AggregatorDriver.PREFIX, SERDES, log.sizing, () -> log.records, telemetry));
-    tasks = streams.tasks;
+    tasks = SimulatedStreams.aggregator(log, telemetry);
   }
 
   /**

@@ -3,10 +3,8 @@ package io.coppice.aggregator.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Verification;
-import io.coppice.schemas.Topic;
 import io.coppice.testing.Fuzzing;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,7 +17,7 @@ class SimulationTest {
       Integer.getInteger("coppice.histories", Math.max(100, 40 * Fuzzing.SCALE));
 
   /** Replays this history alone. */
-  private static final Long REPLAYED = Long.getLong("coppice.history");
+  static final Long REPLAYED = Long.getLong("coppice.history");
 
   @Test
   void someHistories() {
@@ -59,27 +57,21 @@ class SimulationTest {
       try {
         audits.addAll(history.play());
       } catch (AssertionError | RuntimeException | InterruptedException e) {
-        print(history);
-        throw new AssertionError(
-            """
-            History %d failed: %s
-            Replay it, with its faults and its ledger on the screen:
-              ./mvnw -pl aggregator-streams -am test -Dtest=SimulationTest#someHistories \
-            -Dcoppice.history=%1$d -Dmaven.test.redirectTestOutputToFile=false"""
-                .formatted(seed, e.getMessage()),
-            e);
+        history.log.print(history.trace);
+        throw failure(SimulationTest.class, seed, e);
       }
     }
     return audits;
   }
 
-  private static void print(Simulation history) {
-    List<String> lines = new ArrayList<>(history.trace);
-    for (Topic topic : List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.SUBMISSIONS, Topic.REJECTS)) {
-      history.log.all(topic).forEach(record -> lines.add(history.log.describe(record)));
-    }
-    lines.stream()
-        .sorted(Comparator.comparing(line -> Long.valueOf(line.split(" ", 2)[0])))
-        .forEach(System.out::println);
+  static AssertionError failure(Class<?> test, long seed, Throwable cause) {
+    return new AssertionError(
+        """
+        History %d failed: %s
+        Replay it, with its faults and its ledger on the screen:
+          ./mvnw -pl aggregator-streams -am test -Dtest=%s#someHistories \
+        -Dcoppice.history=%1$d -Dmaven.test.redirectTestOutputToFile=false"""
+            .formatted(seed, cause.getMessage(), test.getSimpleName()),
+        cause);
   }
 }

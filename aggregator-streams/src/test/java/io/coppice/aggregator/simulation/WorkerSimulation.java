@@ -1,0 +1,344 @@
+package io.coppice.aggregator.simulation;
+
+import static io.coppice.aggregator.simulation.Workers.DEADLINE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.simulation.SimulatedProcess.Point;
+import io.coppice.aggregator.simulation.SimulatedStreams.Task;
+import io.coppice.aggregator.simulation.Workers.Kind;
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.Verification;
+import io.coppice.protocol.ledger.Phase;
+import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.Place;
+import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.ToIntFunction;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/**
+ * One history of a run with real agents, keepers, pruning service and aggregator. As in {@link
+ * Simulation}, a random subset of faults comes first, and then the run must finish and verify.
+ *
+ * <p>The seed decides the order of events. It does not decide their bytes, because pads and noise
+ * are really secret.
+ */
+final class WorkerSimulation implements AutoCloseable {
+
+  private static final int MAX_HEALING_STEPS = 5_000;
+
+  /** What goes wrong, and how often in a thousand opportunities. */
+  private enum Fault {
+    CRASH(3),
+    CRASH_AT_COMMIT(120),
+    FREEZE(8),
+    ZOMBIE(3),
+    SLOW_PARTITION(800),
+    DEADLINE_PASSES(25),
+    AGGREGATOR_CRASH(10),
+    SECOND_LIST(100);
+
+    private final int perMille;
+
+    Fault(int perMille) {
+      this.perMille = perMille;
+    }
+  }
+
+  final SimulatedLog log;
+
+  /** The faults and the workers' commits, in their order. */
+  final List<String> trace = new ArrayList<>();
+
+  private final Random random;
+  private final Set<Fault> faults = EnumSet.allOf(Fault.class);
+  private final List<Task> tasks;
+  private final Workers workers;
+  private final TrainingPlan run;
+  private final List<SimulatedProcess> processes = new ArrayList<>();
+  private int step;
+
+  /**
+   * @param disk an empty directory
+   */
+  WorkerSimulation(long seed, Path disk) {
+    random = new Random(new SplittableRandom(seed).nextLong()); // neighbouring seeds start alike
+    faults.removeIf(_ -> random.nextInt(3) == 0);
+    log = new SimulatedLog(new Sizing(random.nextInt(1, 4), 1, Optional.empty()));
+    tasks = SimulatedStreams.aggregator(log, new Telemetry(new SimpleMeterRegistry()));
+    Kind kind =
+        switch (Math.floorMod(seed, 3)) {
+          case 0 -> Kind.values()[Math.floorMod(seed / 3, Kind.PRIVATE.ordinal())];
+          case 1 -> Kind.PRIVATE;
+          default -> Kind.NOISY;
+        };
+    workers = new Workers(kind, log, random, disk);
+    run = workers.run;
+    note(kind + " " + faults);
+  }
+
+  /**
+   * Plays the history.
+   *
+   * @throws AssertionError if a promise is broken
+   */
+  void play() throws InterruptedException {
+    log.write(Topic.RUNS, run.id(), run.definition());
+    workers.names().forEach(this::start);
+    advance(random.nextInt(100, 1000));
+    note("healing");
+    faults.clear();
+    advance(MAX_HEALING_STEPS);
+    assertThat(processes).extracting(p -> p.name).as("workers that never finish").isEmpty();
+    checkRecords();
+    audit();
+  }
+
+  private void advance(int steps) {
+    for (int end = step + steps; step < end && !processes.isEmpty(); step++) {
+      log.now += strikes(Fault.DEADLINE_PASSES) ? DEADLINE : DEADLINE / 200;
+      tasks.forEach(this::advance);
+      Collections.shuffle(processes, random);
+      List.copyOf(processes).stream().filter(p -> p.frozenUntil <= step).forEach(this::advance);
+      if (run.isLarge() && step % 20 == 0) {
+        startWithFewAgents();
+      }
+    }
+  }
+
+  private void advance(Task task) {
+    task.punctuate();
+    for (int records = random.nextInt(20); records > 0; records--) {
+      task.process(random);
+    }
+    if (strikes(Fault.AGGREGATOR_CRASH)) {
+      note("task " + task.id + " crashes");
+      task.crash();
+    } else {
+      task.commit();
+    }
+  }
+
+  private void advance(SimulatedProcess process) {
+    for (int turns = random.nextInt(4); turns > 0 && process.isAlive(); turns--) {
+      log.now++;
+      process.step();
+      assertThat(process.work.refusal()).as("the refusal of " + process.name).isEmpty();
+      if (process.point() == Point.AFTER_COMMIT) {
+        note(process.name + " commits");
+      }
+      mayCrash(process);
+    }
+    if (!process.isAlive()) {
+      note(process.name + " is " + process.point());
+      processes.remove(process);
+      if (process.point() == Point.DEAD
+          && processes.stream().noneMatch(other -> other.name.equals(process.name))) {
+        start(process.name);
+      }
+    } else if (strikes(Fault.FREEZE)) {
+      freeze(process);
+    } else if (!isKeeper(process) && strikes(Fault.ZOMBIE)) { // a keeper must not run twice
+      note(process.name + " gets a successor");
+      freeze(process);
+      start(process.name);
+    }
+  }
+
+  private void start(String name) {
+    processes.add(process(name, UnaryOperator.identity()));
+  }
+
+  private SimulatedProcess process(String name, UnaryOperator<Entry> view) {
+    Map<Place, Boolean> isSlow = new HashMap<>();
+    ToIntFunction<Place> batch =
+        place ->
+            isSlow.computeIfAbsent(place, _ -> random.nextInt(3) == 0)
+                    && strikes(Fault.SLOW_PARTITION)
+                ? random.nextInt(2)
+                : Integer.MAX_VALUE;
+    return new SimulatedProcess(
+        name,
+        process ->
+            workers.create(
+                name, new SimulatedTransport(log, process, random, batch, view).events()));
+  }
+
+  /** A large run waits for 50 agents, unless its operator starts it. */
+  private void startWithFewAgents() {
+    if (state().phase() == Phase.STARTING) {
+      log.write(
+          Topic.COMMANDS,
+          run.id(),
+          new RunCommand(run.id(), RunAction.RESUME, "", "", Instant.EPOCH, ""));
+    }
+  }
+
+  private RunState state() {
+    RunState state = new RunState(run);
+    log.values(run.ledger(), LedgerEntry.class).forEach(state::apply);
+    return state;
+  }
+
+  private boolean isKeeper(SimulatedProcess process) {
+    return run.keepers().contains(process.name);
+  }
+
+  private void note(String event) {
+    trace.add(log.now + " " + event);
+  }
+
+  // Faults
+
+  private boolean strikes(Fault fault) {
+    return faults.contains(fault) && random.nextInt(1000) < fault.perMille;
+  }
+
+  private void freeze(SimulatedProcess process) {
+    note(process.name + " freezes");
+    process.frozenUntil = step + random.nextInt(150);
+  }
+
+  private void mayCrash(SimulatedProcess process) {
+    Point at = process.point();
+    boolean isCommitting = at == Point.BEFORE_COMMIT || at == Point.AFTER_COMMIT;
+    if (strikes(isCommitting ? Fault.CRASH_AT_COMMIT : Fault.CRASH)) {
+      note(process.name + " crashes at " + at);
+      process.kill();
+    } else if (at == Point.AFTER_COMMIT && isKeeper(process) && strikes(Fault.SECOND_LIST)) {
+      state().named().ifPresent(named -> showSecondList(process, named));
+    }
+  }
+
+  /**
+   * Restarts a keeper that has answered, and shows it the same round without one contributor. The
+   * difference of the two sums would be that agent's update.
+   */
+  private void showSecondList(SimulatedProcess keeper, ContributorsNamed named) {
+    boolean hasAnswered =
+        unblindings()
+            .anyMatch(s -> s.getAgentId().equals(keeper.name) && s.getRound() == named.getRound());
+    if (!hasAnswered
+        || !named.getContributors().stream()
+            .map(Contributor::getAgentId)
+            .toList()
+            .equals(Workers.AGENTS)) {
+      return;
+    }
+    var shorter =
+        new ContributorsNamed(
+            named.getRound(),
+            CloseReason.DEADLINE,
+            named.getContributors().subList(1, Workers.AGENTS.size()),
+            named.getNamedAt().plusMillis(DEADLINE));
+    byte[] genuine = SimulatedLog.encode(Topic.ROUNDS, new LedgerEntry(run.id(), named));
+    byte[] forged = SimulatedLog.encode(Topic.ROUNDS, new LedgerEntry(run.id(), shorter));
+    keeper.kill();
+    SimulatedProcess deceived =
+        process(
+            keeper.name,
+            e ->
+                Arrays.equals(e.value(), genuine)
+                    ? new Entry(
+                        e.topic(), e.partition(), e.offset(), e.timestamp(), e.key(), forged)
+                    : e);
+    for (int turn = 0; turn < 500 && deceived.work.refusal().isEmpty(); turn++) {
+      deceived.step();
+    }
+    note(keeper.name + " is shown a second list: " + deceived.work.refusal().orElse("no refusal"));
+    deceived.kill();
+    assertThat(
+            unblindings()
+                .map(s -> List.of(s.getAgentId(), s.getRound(), s.getUnblinds()))
+                .distinct()
+                .map(answer -> answer.subList(0, 2)))
+        .as("keeper and round of each unblinded list")
+        .doesNotHaveDuplicates();
+  }
+
+  // Promises
+
+  private Stream<UpdateSubmitted> unblindings() {
+    return log.values(Topic.SUBMISSIONS, UpdateSubmitted.class)
+        .filter(submission -> run.keepers().contains(submission.getAgentId()));
+  }
+
+  /** The events of one type in the ledger. */
+  <T> Stream<T> events(Class<T> type) {
+    return log.values(run.ledger(), LedgerEntry.class)
+        .map(LedgerEntry::getEvent)
+        .filter(type::isInstance)
+        .map(type::cast);
+  }
+
+  /** Checks what the audit tolerates, but honest workers never cause. */
+  private void checkRecords() {
+    assertThat(events(UpdateRejected.class))
+        .extracting(UpdateRejected::getReason)
+        .as("reasons of rejections")
+        .isSubsetOf(
+            RejectReason.LATE,
+            RejectReason.INCOMPLETE,
+            RejectReason.DUPLICATE,
+            RejectReason.NOT_A_PARTICIPANT);
+    assertThat(events(RoundClosed.class)).as("void sums").allMatch(round -> round.getVoided() == 0);
+    assertThat(workers.meters.find("coppice.records.ignored").counters())
+        .extracting(Counter::getId)
+        .as("invalid records")
+        .isEmpty();
+    assertThat(log.values(Topic.CHECKPOINTS, CheckpointShard.class).map(CheckpointShard::getRound))
+        .as("rounds with a checkpoint")
+        .contains(run.lastRound() + 1);
+    if (!run.hasShortLedger()) {
+      assertThat(
+              log.values(Topic.SUBMISSIONS, UpdateSubmitted.class)
+                  .filter(s -> Workers.AGENTS.contains(s.getAgentId()) && s.getRound() >= 0)
+                  .map(s -> List.of(s.getAgentId(), s.getRound())))
+          .as("agent and round of each update")
+          .doesNotHaveDuplicates();
+    }
+  }
+
+  private void audit() throws InterruptedException {
+    var options = new RunVerifier.Options(OptionalInt.empty(), Optional.empty(), 1);
+    Verification audit = new RunVerifier(log, run, options, _ -> {}).verify();
+    assertThat(audit.violation().map(Throwable::getMessage)).as("the audit").isEmpty();
+    assertThat(audit.finished()).as("the run is verified to its end").isTrue();
+  }
+
+  @Override
+  public void close() {
+    processes.forEach(SimulatedProcess::kill);
+  }
+}
