@@ -1,6 +1,5 @@
 package io.coppice.keeper;
 
-import io.coppice.audit.LiveVerifier;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
 import io.coppice.protocol.ledger.LedgerEvent;
@@ -11,7 +10,6 @@ import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.protocol.log.UpdateRecords;
-import io.coppice.protocol.privacy.StartModel;
 import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.TrainingPlan;
@@ -24,7 +22,6 @@ import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.RoundClosed;
-import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateSubmitted;
@@ -33,7 +30,6 @@ import io.coppice.service.RestartingWorker;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
@@ -59,50 +55,22 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private final Meters meters;
   private final InstantSource clock;
   private final RoundChecks checks;
+  private final KeeperDuty duty;
+  private final Objections objections = new Objections();
 
-  private KeeperMemory memory;
+  // Open while the keeper follows the run.
   private TransactionalWriter writer;
   private RunFollower follower;
+  private ModelCheck model;
+
+  /** Null until the keeper has created its keys. */
+  private KeeperMemory memory;
+
+  /** Null until the first sum is due. */
   private Submissions submissions;
-
-  /** Null if the keeper takes the model as it is in the log. */
-  private LiveVerifier verifier;
-
-  /** The log is verified up to the start of this round. */
-  private int verifiedBefore = Integer.MIN_VALUE;
-
-  /** This keeper's keys in the ledger; null until they are accepted. */
-  private KeeperKeys published;
-
-  /** Whether other keys of this keeper are in the ledger. */
-  private boolean hasLostKeys;
-
-  private boolean joining;
-  private RoundOpened opened;
-
-  /** A round below its quorum opens again, but keeps its earlier submissions. */
-  private Instant firstOpenedAt;
-
-  /** Rounds that were dropped because this keeper was silent. */
-  private int droppedRounds;
-
-  /** The round from which it may return after such a round. */
-  private int backIn;
-
-  /** The list that waits for this keeper; null if there is none. */
-  private ContributorsNamed due;
-
-  /** Why this keeper will never continue the run; null if it will. */
-  private volatile Objection refusal;
-
-  /** Why it waits for its owner. */
-  private volatile Optional<Objection> question = Optional.empty();
 
   /** Whether the owner's memory allows the run. A keeper that has joined must ask that, too. */
   private boolean mayResume;
-
-  /** What the operator was told last; null before the first time. */
-  private Optional<AbsenceReason> told;
 
   /**
    * @param file the keeper's memory of this run
@@ -121,42 +89,34 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     this.meters = meters;
     this.clock = clock;
     this.checks = new RoundChecks(run, identity.consent()::knows);
+    this.duty = new KeeperDuty(run, identity.name());
   }
 
   /** Why a sum stays blinded, in one sentence; empty while all is well. */
   @Override
   public Optional<String> refusal() {
-    return objection().map(Objection::sentence);
-  }
-
-  private Optional<Objection> objection() {
-    return Optional.ofNullable(refusal).or(() -> question);
+    return objections.current().map(Objection::sentence);
   }
 
   @Override
   public void run() {
     try (TransactionalWriter openWriter = identity.in(log, run).openWriter();
-        RunFollower openFollower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
+        RunFollower openFollower = new RunFollower(log, run, FoldDetail.MODEL, this);
+        ModelCheck openModel = new ModelCheck(log, run, openFollower.fold(), identity.verifies())) {
       writer = openWriter;
       follower = openFollower;
+      model = openModel;
       memory = KeeperMemory.read(file).orElse(null);
-
-      verifier = identity.verifies() ? new LiveVerifier(log, run) : null;
       while (!stopped && !isFinished()) {
         follower.poll(POLL);
         if (follower.hasReadHistory() && !follower.state().isOver()) {
           act();
-          tellOperator();
+          objections.tellIfChanged(this::tellOperator);
           progressed();
         }
       }
       if (isFinished()) {
-        refusal = null;
-        question = Optional.empty();
-        if (memory != null) {
-          memory.delete();
-          LOG.info("run {} is finished: its keys are deleted", run.id());
-        }
+        leave();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -164,9 +124,27 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       if (submissions != null) {
         submissions.close();
       }
-      if (verifier != null) {
-        verifier.close();
-      }
+    }
+  }
+
+  /** Does what is due: join, verify, return after an absence, and unblind. */
+  private void act() throws InterruptedException {
+    mayResume = mayResume || ownerAllows(new RunFacts.Resume(KeeperMemory.hasEnded(file)));
+    if (!mayResume) {
+      return;
+    }
+    checkKeys();
+    if (!objections.hasRefused() && duty.mustJoin()) {
+      join();
+    }
+    if (!objections.hasRefused()) {
+      verify();
+    }
+    if (!objections.hasRefused() && mayReturn()) {
+      join();
+    }
+    if (!objections.hasRefused()) {
+      duty.due().filter(named -> model.isAtStartOf(named.getRound())).ifPresent(this::answer);
     }
   }
 
@@ -174,95 +152,19 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     return follower.state().phase() == Phase.FINISHED;
   }
 
-  private void tellOperator() {
-    Optional<AbsenceReason> reason = objection().map(Objection::reason);
-    if (!reason.equals(told)) {
-      identity.in(log, run).tell(writer, reason);
-      told = reason;
-      refusal().ifPresent(LOG::warn);
+  private void leave() {
+    objections.clear();
+    if (memory != null) {
+      memory.delete();
+      LOG.info("run {} is finished: its keys are deleted", run.id());
     }
   }
 
-  private Optional<Objection> objectionTo(RunFacts step) {
-    return identity.consent().decide(run, step).objection();
-  }
-
-  private void act() throws InterruptedException {
-    if (!mayResume) {
-      question = objectionTo(new RunFacts.Resume(KeeperMemory.hasEnded(file)));
-      if (question.isPresent()) {
-        return;
-      }
-      mayResume = true;
-    }
-    if (hasLostKeys) {
-      refusal =
-          new Objection(
-              AbsenceReason.KEYS,
-              ("Keeper %s lacks its keys for run %s. If it runs twice, stop this copy."
-                      + " Otherwise they are lost: start a new run.")
-                  .formatted(identity.name(), run.id()));
-    }
-    if (published == null && !joining && refusal == null) {
-      join();
-    }
-    ModelFold fold = follower.fold();
-    if (fold.hasModel() && fold.nextRound() <= follower.state().lastRound()) {
-      verify(fold);
-    }
-    if (!joining && refusal == null && mayReturn()) {
-      join();
-    }
-    if (due != null
-        && refusal == null
-        && fold.hasModel()
-        && fold.nextRound() == due.getRound()
-        && fold.maskVersion() == run.maskVersionIn(due.getRound())) {
-      try (RunContext _ = RunContext.of(run.id(), due.getRound())) {
-        answer(due);
-      }
-    }
-  }
-
-  /**
-   * Whether the run does without this keeper, which has caught up. One that is always too slow
-   * would cost every other round, so it pauses longer each time, unless the run is stuck.
-   */
-  private boolean mayReturn() {
-    RunState state = follower.state();
-    if (!state.progress().getSilentKeepers().contains(identity.name())) {
-      return false;
-    }
-    Instant stuck = opened.getDeadlineAt().plus(run.patience().orElseThrow());
-    return follower.fold().nextRound() >= state.round()
-        && (state.lastClosedRound() + 1 >= backIn || clock.instant().isAfter(stuck));
-  }
-
-  /** Verifies new rounds, if their last record is there. */
-  private void verify(ModelFold fold) throws InterruptedException {
-    int round = fold.nextRound();
-    if (verifier == null
-        || refusal != null
-        || round <= verifiedBefore
-        || fold.maskVersion() != run.maskVersionIn(round)) {
-      return;
-    }
-    verifier
-        .verifyBefore(round)
-        .ifPresent(fault -> refuse(AbsenceReason.LOG, round, "the log is wrong: " + fault));
-    verifiedBefore = round;
-  }
+  // Joining
 
   private void join() throws InterruptedException {
     if (memory == null) {
-      boolean hasWaited = question.isPresent();
-      question = identity.consent().decideStart(log, run).objection();
-      if (hasWaited && question.isPresent()) {
-        return; // the owner may take days; the vouchers are checked again after the answer
-      }
-      Voucher.fault(run.definition(), LocalDate.ofInstant(clock.instant(), ZoneOffset.UTC))
-          .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
-      if (objection().isPresent()) {
+      if (!mayStart()) {
         return;
       }
       memory = KeeperMemory.create(file);
@@ -272,37 +174,107 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     writer.begin();
     writer.sendJoin(log.serdes(), identity.name(), key, join -> join.setKeeperKeys(keys));
     writer.commit();
-    joining = true;
+    duty.sentJoin();
     LOG.info("keeper {} joined run {}", identity.name(), run.id());
   }
 
+  private boolean mayStart() throws InterruptedException {
+    boolean hasWaited = objections.waitsForOwner();
+    objections.take(identity.consent().decideStart(log, run));
+    if (hasWaited && objections.waitsForOwner()) {
+      return false; // the owner may take days; the vouchers are checked again after the answer
+    }
+    Voucher.fault(run.definition(), LocalDate.ofInstant(clock.instant(), ZoneOffset.UTC))
+        .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
+    return objections.current().isEmpty();
+  }
+
+  private boolean mayReturn() {
+    RunState state = follower.state();
+    return duty.mayReturn(state, clock.instant()) && follower.fold().nextRound() >= state.round();
+  }
+
+  private void checkKeys() {
+    if (duty.published().filter(keys -> !remembers(keys)).isPresent()) {
+      objections.refuse(
+          AbsenceReason.KEYS,
+          ("Keeper %s lacks its keys for run %s. If it runs twice, stop this copy."
+                  + " Otherwise they are lost: start a new run.")
+              .formatted(identity.name(), run.id()));
+    }
+  }
+
+  private boolean remembers(KeeperKeys keys) {
+    return memory != null
+        && keys.getX25519().equals(Signatures.encode(memory.keys().x25519().getPublic()));
+  }
+
+  // Following
+
+  @Override
+  public void ledger(LedgerEvent event) {
+    duty.take(event);
+    if (event instanceof LedgerEvent.Closed(var closed)) {
+      if (closed.getDropped() != null) {
+        mayResume = false; // a question about that sum would stay open forever
+      }
+      checkMemory(closed);
+    }
+  }
+
+  private void checkMemory(RoundClosed closed) {
+    boolean hasAnswered =
+        closed.getUnblindings().stream()
+            .anyMatch(answer -> answer.getKeeper().equals(identity.name()));
+    if (hasAnswered
+        && memory != null
+        && closed.getRound() > memory.round()
+        && !objections.hasRefused()) {
+      objections.refuse(
+          AbsenceReason.KEYS,
+          String.format(
+              "The memory of keeper %s is older than run %s: it is from a backup, or another"
+                  + " process has answered for it; start a new run.",
+              identity.name(), run.id()));
+    }
+  }
+
+  @Override
+  public void ignored(IgnoredRecord record) {
+    meters.ignored(record);
+  }
+
+  private void verify() throws InterruptedException {
+    ModelFold fold = follower.fold();
+    if (fold.hasModel() && fold.nextRound() <= follower.state().lastRound()) {
+      int round = fold.nextRound();
+      model
+          .verifyBefore(round)
+          .ifPresent(fault -> refuse(AbsenceReason.LOG, round, "the log is wrong: " + fault));
+    }
+  }
+
+  // Unblinding
+
   private void answer(ContributorsNamed named) {
+    int round = named.getRound();
+    try (RunContext _ = RunContext.of(run.id(), round)) {
+      ByteBuffer list = ContentDigest.of(run.id(), named);
+      if (!memory.allows(round, list)) {
+        refuse(AbsenceReason.RESTORED, round, "it was unblinded before with other contributors");
+      } else if (ownerAllows(new RunFacts.Sum(checks.partners(named)))) {
+        unblind(named, list);
+      }
+    }
+  }
+
+  private void unblind(ContributorsNamed named, ByteBuffer list) {
     long start = System.nanoTime();
-    ByteBuffer list = ContentDigest.of(run.id(), named);
-    if (!memory.allows(named.getRound(), list)) {
-      refuse(
-          AbsenceReason.RESTORED,
-          named.getRound(),
-          "it was unblinded before with other contributors");
-      return;
-    }
-    question = objectionTo(new RunFacts.Sum(checks.partners(named)));
-    if (question.isPresent()) {
-      return;
-    }
-    if (submissions == null) {
-      submissions =
-          new Submissions(
-              run,
-              log.reader(run.id()),
-              new RunRecords(log.serdes(), run, this::ignored),
-              firstOpenedAt.toEpochMilli());
-    }
-    Map<ByteBuffer, UpdateSubmitted> updates = submissions.of(named, () -> stopped);
+    Map<ByteBuffer, UpdateSubmitted> updates = submissions().of(named, () -> stopped);
     if (stopped) {
       return;
     }
-    Optional<String> fault = checks.refusal(named, updates, run.keepers(opened), start());
+    Optional<String> fault = checks.refusal(named, updates, duty.roundKeepers(), model.start());
     if (fault.isPresent()) {
       refuse(AbsenceReason.LOG, named.getRound(), fault.get());
       return;
@@ -312,7 +284,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     writer.begin();
     answer.send(writer, log.serdes());
     writer.commit();
-    due = null;
+    duty.answered();
     meters
         .timer("coppice.keeper.unblinding", "Time to unblind a round", "run", run.id())
         .record(System.nanoTime() - start, TimeUnit.NANOSECONDS);
@@ -323,24 +295,18 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
         named.getContributors().size());
   }
 
-  private ByteBuffer start() {
-    ModelFold fold = follower.fold();
-    return verifier != null
-        ? verifier.start()
-        : StartModel.digest(fold.mask(fold.maskVersion()), fold.parameters());
-  }
-
-  private void refuse(AbsenceReason reason, int round, String because) {
-    refusal =
-        new Objection(
-            reason,
-            String.format(
-                "Keeper %s does not unblind round %d of run %s: %s",
-                identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
+  private Submissions submissions() {
+    if (submissions == null) {
+      RunRecords records = new RunRecords(log.serdes(), run, this::ignored);
+      long since = duty.submissionsSince().toEpochMilli();
+      submissions = new Submissions(run, log.reader(run.id()), records, since);
+    }
+    return submissions;
   }
 
   private UpdateRecords unblinding(
       ContributorsNamed named, Map<ByteBuffer, UpdateSubmitted> updates, ByteBuffer list) {
+    KeeperKeys published = duty.published().orElseThrow();
     Unblinder unblinder =
         new Unblinder(run, named.getRound(), identity.name(), memory.keys(), published, list);
     int own = run.keepers().indexOf(identity.name());
@@ -362,66 +328,23 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
         identity.key().getPrivate());
   }
 
-  // The ledger
+  // Objecting
 
-  @Override
-  public void ledger(LedgerEvent event) {
-    switch (event) {
-      case LedgerEvent.KeeperJoined(var joined) when joined.getKeeper().equals(identity.name()) ->
-          joined(joined.getKeys());
-      case LedgerEvent.Opened(var round) -> {
-        if (opened == null || opened.getRound() != round.getRound()) {
-          firstOpenedAt = round.getOpenedAt();
-        }
-        opened = round;
-      }
-      case LedgerEvent.Named(var named) ->
-          due = run.keepers(opened).contains(identity.name()) ? named : null;
-      case LedgerEvent.Closed(var closed) -> closed(closed);
-      case LedgerEvent.Stopped(var stopped) -> due = stopped.getFinishes() ? null : due;
-      case LedgerEvent.Accepted _,
-          LedgerEvent.Joined _,
-          LedgerEvent.KeeperJoined _,
-          LedgerEvent.Rejected _,
-          LedgerEvent.Excluded _,
-          LedgerEvent.Resumed _,
-          LedgerEvent.Finished _ -> {}
-    }
+  private boolean ownerAllows(RunFacts step) {
+    objections.take(identity.consent().decide(run, step));
+    return !objections.waitsForOwner();
   }
 
-  private void joined(KeeperKeys keys) {
-    published = keys;
-    hasLostKeys =
-        memory == null
-            || !keys.getX25519().equals(Signatures.encode(memory.keys().x25519().getPublic()));
+  private void refuse(AbsenceReason reason, int round, String because) {
+    objections.refuse(
+        reason,
+        String.format(
+            "Keeper %s does not unblind round %d of run %s: %s",
+            identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
   }
 
-  private void closed(RoundClosed closed) {
-    due = null;
-    int round = closed.getRound();
-    if (closed.getDropped() != null) {
-      mayResume = false; // a question about that sum would stay open forever
-      if (closed.getDropped().getSilentKeepers().contains(identity.name())) {
-        joining = false;
-        backIn = round + (1 << Math.min(2 * droppedRounds++, 20));
-      }
-    }
-    boolean hasAnswered =
-        closed.getUnblindings().stream()
-            .anyMatch(answer -> answer.getKeeper().equals(identity.name()));
-    if (hasAnswered && memory != null && round > memory.round() && refusal == null) {
-      refusal =
-          new Objection(
-              AbsenceReason.KEYS,
-              String.format(
-                  "The memory of keeper %s is older than run %s: it is from a backup, or another"
-                      + " process has answered for it; start a new run.",
-                  identity.name(), run.id()));
-    }
-  }
-
-  @Override
-  public void ignored(IgnoredRecord record) {
-    meters.ignored(record);
+  private void tellOperator(Optional<AbsenceReason> reason) {
+    identity.in(log, run).tell(writer, reason);
+    refusal().ifPresent(LOG::warn);
   }
 }
