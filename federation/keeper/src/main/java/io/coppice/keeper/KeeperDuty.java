@@ -22,7 +22,6 @@ final class KeeperDuty {
 
   private boolean hasSentJoin;
   private RoundOpened opened;
-  private Instant firstOpenedAt;
 
   /** Rounds that were dropped because this keeper was silent. */
   private int droppedRounds;
@@ -42,12 +41,7 @@ final class KeeperDuty {
     switch (event) {
       case LedgerEvent.KeeperJoined(var joined) when joined.getKeeper().equals(name) ->
           published = joined.getKeys();
-      case LedgerEvent.Opened(var round) -> {
-        if (opened == null || opened.getRound() != round.getRound()) {
-          firstOpenedAt = round.getOpenedAt();
-        }
-        opened = round;
-      }
+      case LedgerEvent.Opened(var round) -> opened = round;
       case LedgerEvent.Named(var named) -> due = roundKeepers().contains(name) ? named : null;
       case LedgerEvent.Closed(var closed) -> closed(closed);
       case LedgerEvent.Stopped(var stopped) -> due = stopped.getFinishes() ? null : due;
@@ -103,12 +97,5 @@ final class KeeperDuty {
 
   List<String> roundKeepers() {
     return run.keepers(opened);
-  }
-
-  /**
-   * When the newest round first opened. Below its quorum it opens again, but keeps its submissions.
-   */
-  Instant submissionsSince() {
-    return firstOpenedAt;
   }
 }

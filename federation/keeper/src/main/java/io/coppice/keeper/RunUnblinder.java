@@ -298,7 +298,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private Submissions submissions() {
     if (submissions == null) {
       RunRecords records = new RunRecords(log.serdes(), run, this::ignored);
-      long since = duty.submissionsSince().toEpochMilli();
+      long since = follower.state().submissionsSince();
       submissions = new Submissions(run, log.reader(run.id()), records, since);
     }
     return submissions;

@@ -94,6 +94,21 @@ class RunViewTest {
   }
 
   @Test
+  void aReopenedRoundKeepsItsEarlierSubmissions() {
+    TrainingPlan run = TrainingPlan.of(Definitions.run("run").build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(run.digestBytes(), Instant.EPOCH));
+    for (long time : List.of(1_000L, 500_000L)) {
+      ledger(
+          view, state, new AgentAccepted("a" + time, Definitions.anyKey(), 1, 1L, Instant.EPOCH));
+      ledger(view, state, state.opening(Instant.ofEpochMilli(time)).orElseThrow());
+    }
+    assertThat(view.openRound().orElseThrow().getParticipants()).hasSize(2);
+    assertThat(view.submissionsSince()).isEqualTo(1_000);
+  }
+
+  @Test
   void nobodyMissesTheAgentOfASpareKey() {
     ByteBuffer key = Signatures.encode(Signatures.newKeyPair().getPublic());
     ByteBuffer spare = Signatures.encode(Signatures.newKeyPair().getPublic());

@@ -114,6 +114,8 @@ public final class RunState {
    */
   private boolean isNobodyLeftToAsk;
 
+  private long submissionsSince;
+
   /** The state before the first ledger entry. */
   public RunState(RunDefinition run) {
     this(run, initial(), new TreeMap<>(), new TreeMap<>(), null);
@@ -263,6 +265,14 @@ public final class RunState {
   /** Whether the last round is closed. Commands have no effect after that. */
   public boolean isOver() {
     return phase() == Phase.FINISHING || phase() == Phase.FINISHED;
+  }
+
+  /**
+   * When the newest round began to count submissions, in milliseconds since the epoch. A round
+   * below its quorum opens again, but keeps them. It is 0 until this object has applied an opening.
+   */
+  public long submissionsSince() {
+    return submissionsSince;
   }
 
   // Applying ledger entries
@@ -515,6 +525,7 @@ public final class RunState {
         "Only a short ledger asks agents by their rank.");
     boolean initial = RunDefinition.isInitialPruning(due);
     if (!again || initial) {
+      submissionsSince = opened.getOpenedAt().toEpochMilli();
       participants.clear();
       progress.setAdmitted(0);
       progress.setRejected(0);

@@ -35,7 +35,7 @@ public record OpenRound(
    */
   public static Optional<OpenRound> read(EventLog log, RunView view) {
     return view.openRound()
-        .map(round -> log.submissions(view.run(), round.getOpenedAt().toEpochMilli()))
+        .map(_ -> log.submissions(view.run(), view.submissionsSince()))
         .flatMap(submissions -> of(view, submissions));
   }
 

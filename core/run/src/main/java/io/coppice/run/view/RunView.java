@@ -657,6 +657,11 @@ public final class RunView implements AutoCloseable {
         .filter(round -> !state.isOver() && round.getRound() > state.lastClosedRound());
   }
 
+  /** Like {@link RunState#submissionsSince}. */
+  public long submissionsSince() {
+    return records.state().submissionsSince();
+  }
+
   /** Like {@link RunState#lastRound}. */
   public int lastRound() {
     return records.state().lastRound();

@@ -263,7 +263,7 @@ final class LiveRun {
 
   /** When the open round began, in milliseconds since the epoch. */
   Optional<Long> openSince() {
-    return view.openRound().map(round -> round.getOpenedAt().toEpochMilli());
+    return view.openRound().map(_ -> view.submissionsSince());
   }
 
   /** The position of a mask in the log; empty if there is no such version. */
