@@ -58,6 +58,9 @@ final class WorkerSimulation implements AutoCloseable {
 
   private static final int MAX_HEALING_STEPS = 5_000;
 
+  /** A worker catches up with any run in so many turns. */
+  private static final int ENOUGH_TURNS = 500;
+
   /** What goes wrong, and how often in a thousand opportunities. */
   private enum Fault {
     CRASH(3),
@@ -121,8 +124,10 @@ final class WorkerSimulation implements AutoCloseable {
     faults.clear();
     advance(MAX_HEALING_STEPS);
     assertThat(processes).extracting(p -> p.name).as("workers that never finish").isEmpty();
+    checkOneListPerRound();
     checkRecords();
     audit();
+    checkThatRestartsWriteNothing();
   }
 
   private void advance(int steps) {
@@ -273,18 +278,12 @@ final class WorkerSimulation implements AutoCloseable {
                     ? new Entry(
                         e.topic(), e.partition(), e.offset(), e.timestamp(), e.key(), forged)
                     : e);
-    for (int turn = 0; turn < 500 && deceived.work.refusal().isEmpty(); turn++) {
+    for (int turn = 0; turn < ENOUGH_TURNS && deceived.work.refusal().isEmpty(); turn++) {
       deceived.step();
     }
     note(keeper.name + " is shown a second list: " + deceived.work.refusal().orElse("no refusal"));
     deceived.kill();
-    assertThat(
-            unblindings()
-                .map(s -> List.of(s.getAgentId(), s.getRound(), s.getUnblinds()))
-                .distinct()
-                .map(answer -> answer.subList(0, 2)))
-        .as("keeper and round of each unblinded list")
-        .doesNotHaveDuplicates();
+    checkOneListPerRound();
   }
 
   // Promises
@@ -292,6 +291,13 @@ final class WorkerSimulation implements AutoCloseable {
   private Stream<UpdateSubmitted> unblindings() {
     return log.values(Topic.SUBMISSIONS, UpdateSubmitted.class)
         .filter(submission -> run.keepers().contains(submission.getAgentId()));
+  }
+
+  private void checkOneListPerRound() {
+    var answers = unblindings().map(s -> List.of(s.getAgentId(), s.getRound(), s.getUnblinds()));
+    assertThat(answers.distinct().map(answer -> answer.subList(0, 2)))
+        .as("keeper and round of each unblinded list")
+        .doesNotHaveDuplicates();
   }
 
   /** The events of one type in the ledger. */
@@ -335,6 +341,16 @@ final class WorkerSimulation implements AutoCloseable {
     Verification audit = new RunVerifier(log, run, options, _ -> {}).verify();
     assertThat(audit.violation().map(Throwable::getMessage)).as("the audit").isEmpty();
     assertThat(audit.finished()).as("the run is verified to its end").isTrue();
+  }
+
+  private void checkThatRestartsWriteNothing() {
+    for (String name : workers.names()) {
+      SimulatedProcess late = process(name, UnaryOperator.identity());
+      for (int turn = 0; turn < ENOUGH_TURNS && late.point() != Point.BEFORE_COMMIT; turn++) {
+        late.step();
+      }
+      assertThat(late.point()).as(name + ", restarted after the end").isEqualTo(Point.FINISHED);
+    }
   }
 
   @Override
