@@ -9,6 +9,7 @@ import io.coppice.aggregator.simulation.SimulatedStreams.Task;
 import io.coppice.aggregator.simulation.Workers.Kind;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
+import io.coppice.protocol.ledger.Agent;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
@@ -70,6 +71,7 @@ final class WorkerSimulation implements AutoCloseable {
     SLOW_PARTITION(800),
     DEADLINE_PASSES(25),
     AGGREGATOR_CRASH(10),
+    AGENT_LEAVES(50),
     SECOND_LIST(100);
 
     private final int perMille;
@@ -136,6 +138,9 @@ final class WorkerSimulation implements AutoCloseable {
       tasks.forEach(this::advance);
       Collections.shuffle(processes, random);
       List.copyOf(processes).stream().filter(p -> p.frozenUntil <= step).forEach(this::advance);
+      if (strikes(Fault.AGENT_LEAVES)) {
+        makeMissingAgentNecessary();
+      }
       if (run.isLarge() && step % 20 == 0) {
         startWithFewAgents();
       }
@@ -233,6 +238,19 @@ final class WorkerSimulation implements AutoCloseable {
   private void freeze(SimulatedProcess process) {
     note(process.name + " freezes");
     process.frozenUntil = step + random.nextInt(150);
+  }
+
+  /** If an agent has missed a deadline, the spare one leaves for good. So the first must return. */
+  private void makeMissingAgentNecessary() {
+    String spare = Workers.AGENTS.getLast();
+    Map<String, Agent> others = state().agents().headMap(spare);
+    if (others.values().stream().anyMatch(Agent::getMissing)) {
+      note(spare + " leaves");
+      processes.stream().filter(p -> p.name.equals(spare)).forEach(SimulatedProcess::kill);
+      processes.removeIf(p -> p.name.equals(spare));
+      // A restart would hide an agent that does not rejoin by itself.
+      faults.removeAll(Set.of(Fault.AGENT_LEAVES, Fault.CRASH, Fault.ZOMBIE));
+    }
   }
 
   private void mayCrash(SimulatedProcess process) {
