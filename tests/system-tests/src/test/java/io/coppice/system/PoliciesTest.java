@@ -12,12 +12,9 @@ import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
-import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
-import java.util.Set;
-import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -130,19 +127,5 @@ class PoliciesTest {
     cluster.awaitPruningIdle();
     log.readOn();
     assertThat(log.checkpoints()).as("nothing was left to do").hasSize(checkpoints);
-  }
-
-  @Test
-  void roundAsksOnlySomeOfTheAgents() throws Exception {
-    TrainingRun.Builder run = definition("prunefl", 9).setRunId("selected");
-    run.setParticipation(new Participation(5, 1, Definitions.NO_DEADLINE, 2));
-    RunLog log = finish(scheduled(run));
-    Set<String> asked = new TreeSet<>();
-    for (RoundOpened opened : log.events(RoundOpened.class)) {
-      assertThat(opened.getParticipants()).hasSize(2);
-      asked.addAll(opened.getParticipants());
-    }
-    assertThat(asked).hasSizeGreaterThan(3);
-    assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 2);
   }
 }

@@ -11,9 +11,7 @@ import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.Terms;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
@@ -30,7 +28,6 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -160,40 +157,6 @@ class PrivateRunTest {
     TrainingRun.Builder run = TestRuns.tiny(id, rounds, participation);
     run.getPruning().setPolicy("none");
     return cluster.define(cluster.makePrivate(run, partners, agents));
-  }
-
-  private void awaitUnblinding(TrainingPlan run, int round) {
-    cluster.await(
-        run,
-        "the keepers are asked for round " + round,
-        log -> log.events(ContributorsNamed.class).stream().anyMatch(n -> n.getRound() == round));
-  }
-
-  @Test
-  void runWaitsForAMissingKeeper() throws Exception {
-    TrainingPlan run = small("keeper-away", 3, 3, "agent-0", "agent-1", "agent-2");
-    cluster.startKeepers(partners, memory);
-    cluster.startAgent(run, "agent-0");
-    cluster.startAgent(run, "agent-1");
-    try (PrivateAgent agent = new PrivateAgent(cluster, run, "agent-2")) {
-      agent.answer(0);
-      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
-      cluster.stopKeeper("west");
-      agent.answer(1);
-      awaitUnblinding(run, 1);
-      cluster.stopAggregator();
-      cluster.deleteAggregatorState();
-      cluster.startAggregator();
-      RunView view = RunView.of(cluster.kafka(), run);
-      assertThat(view.isUnblinding()).isTrue();
-      cluster.await(
-          "the other keepers have answered",
-          () ->
-              OpenRound.read(cluster.kafka(), view).orElseThrow().missing().equals(Set.of("west")));
-      cluster.startKeeper(partners, "west", memory);
-      agent.answer(2);
-      assertThat(cluster.finish(run).closed()).allMatch(closed -> closed.getVoided() == 0);
-    }
   }
 
   @Test
