@@ -341,8 +341,12 @@ final class WorkerSimulation implements AutoCloseable {
         .extracting(Counter::getId)
         .as("invalid records")
         .isEmpty();
-    assertThat(log.values(Topic.CHECKPOINTS, CheckpointShard.class).map(CheckpointShard::getRound))
+    assertThat(
+            log.values(Topic.CHECKPOINTS, CheckpointShard.class)
+                .filter(shard -> shard.getShard() == 0)
+                .map(CheckpointShard::getRound))
         .as("rounds with a checkpoint")
+        .doesNotHaveDuplicates()
         .contains(run.lastRound() + 1);
     if (!run.hasShortLedger()) {
       assertThat(

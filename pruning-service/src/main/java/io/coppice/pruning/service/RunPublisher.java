@@ -120,9 +120,8 @@ final class RunPublisher extends RunWorker {
       return Start.NEWEST_CHECKPOINT;
     }
     int last = Math.min(run.decisions().last(), log.state(run).lastRound());
-    return Checkpoints.newest(log, run).filter(found -> found.round() > last).isPresent()
-        ? Start.NEWEST_CHECKPOINT
-        : Start.INITIAL_MODEL;
+    Checkpoints.newest(log, run).ifPresent(found -> newestCheckpointRound = found.round());
+    return newestCheckpointRound > last ? Start.NEWEST_CHECKPOINT : Start.INITIAL_MODEL;
   }
 
   @Override
@@ -297,7 +296,8 @@ final class RunPublisher extends RunWorker {
       } else if (run.newMaskAfter(round)) {
         due = decide(folded);
       }
-      if ((round + 1) % run.definition().getCheckpointEvery() == 0) {
+      if ((round + 1) % run.definition().getCheckpointEvery() == 0
+          && round >= newestCheckpointRound()) {
         checkpointDue = true;
       }
     }
