@@ -61,7 +61,7 @@ final class BudgetDefaults {
         PruningDefaults.take(draft, PruningDefaults.withinBudget(run, start(draft, network)));
       }
     } catch (IllegalArgumentException _) {
-      // The network has no layers, or does not fit its data. A check will say so.
+      // The network's layers are unknown, or do not fit the data. Validation reports that later.
     }
   }
 
@@ -95,19 +95,20 @@ final class BudgetDefaults {
     LayerStack earlier = previous.source().architecture().stack();
     BitSet active = new UnitMasks(Units.of(earlier), earlier.layout()).active(previous.mask());
     Units units = Units.of(network.stack());
-    active.set(Units.of(earlier).count(), units.count()); // the outputs for new classes
+    active.set(Units.of(earlier).count(), units.count()); // keep the outputs of new classes
     return units.compact(active, network.stack());
   }
 
   /**
    * Refuses a run whose model cannot meet the device's limits, even with the most pruning.
    *
-   * @param run valid otherwise
+   * @param run a definition that has passed the general validation
    */
   static void check(RunDraft draft, TrainingRun run) {
     DeviceBudget budget = DeviceBudget.of(run);
     String policy = run.getPruning().getPolicy();
-    // A demo is checked when it plans again with the statistics, which cost it no privacy budget.
+    // A demo is planned again after it has collected histograms, which can change the model's size.
+    // The check can wait until then, unless the histograms cost privacy budget.
     boolean isEarly =
         awaitsStatistics(draft)
             && draft.facts().simulation().isPresent()

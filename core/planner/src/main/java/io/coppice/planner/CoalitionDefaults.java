@@ -19,18 +19,19 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Chooses the settings that depend on the organisations taking part: members, keepers and
- * deadlines.
+ * Chooses the settings that depend on the participating organisations ("partners"): members,
+ * keepers and round deadlines. A <em>keeper</em> is a partner's service that helps to unmask the
+ * sums of secure aggregation.
  */
 final class CoalitionDefaults {
 
   /**
-   * The number of keepers, who unmask the sums of secure aggregation, if not every partner can be
-   * one. Each further keeper adds privacy noise, and may halt the run by being offline.
+   * The number of keepers if there are too many partners for each to run one. It is small, because
+   * every keeper adds its own privacy noise, and may halt the run by being offline.
    */
   static final int DEFAULT_KEEPERS = 3;
 
-  /** 64 kbit/s. */
+  /** The assumed speed of a slow connection, 64 kbit/s. */
   private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;
 
   private CoalitionDefaults() {}
@@ -107,8 +108,9 @@ final class CoalitionDefaults {
   }
 
   /**
-   * All partners, or the first few of many. Retraining reuses the earlier keepers, because the
-   * owners have agreed to them.
+   * Returns the partners that run a keeper: all of them, or the first few if there are many.
+   * Retraining reuses the earlier keepers, because the data owners have already agreed to trust
+   * them.
    */
   private static List<String> defaultKeepers(Facts facts) {
     List<String> partners = facts.members().map(Facts.Members::names).orElse(List.of());
@@ -124,8 +126,8 @@ final class CoalitionDefaults {
   }
 
   /**
-   * Sets the deadline to twice the time of the transfers on a slow link, up to an hour. That costs
-   * little: a round closes as soon as all have answered.
+   * Sets the round deadline to twice the transfer time on a slow connection, up to an hour. A long
+   * deadline costs little, because a round closes as soon as all agents have sent their updates.
    */
   static void chooseDeadlines(RunDraft draft) {
     if (draft.facts().members().isEmpty()

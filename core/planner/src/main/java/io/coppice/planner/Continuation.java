@@ -111,8 +111,9 @@ public final class Continuation {
   private Continuation() {}
 
   /**
-   * The ids of the runs that must be kept, because an unfinished run continues from them, or the
-   * next run of a series would. A run that is skipped for its bad model begins no series.
+   * Returns the ids of the runs whose models are still needed: an unfinished run continues from
+   * them, or {@code --from last} would pick them within a series. A run that {@link #source} skips
+   * for its bad model does not count as a series of its own.
    */
   public static Set<String> needed(List<RunView> all) {
     Set<String> needed = new TreeSet<>();
@@ -153,11 +154,13 @@ public final class Continuation {
   }
 
   /**
-   * The run that {@code --from} means. The new run inherits its settings.
+   * Resolves {@code --from} to the run whose settings are inherited.
    *
-   * @param name an id, {@code last}, or {@code last:} and an id
-   * @param taken what an earlier call of the same command has chosen
-   * @throws UserError if there is none, or its series has an unfinished run
+   * @param name a run id, {@code last} for the newest finished run, or {@code last:ID} for the
+   *     newest finished run in the series of that id
+   * @param taken the id of the run that an earlier attempt of this command chose, so that a retry
+   *     stays in the same series
+   * @throws UserError if no run matches, or {@code last} refers to a series with an unfinished run
    */
   public static RunView find(String name, List<RunView> all, Optional<String> taken) {
     List<RunView> among = among(name, all);
@@ -172,8 +175,9 @@ public final class Continuation {
   }
 
   /**
-   * The run whose model is the starting point. {@code last} skips a run that has only made the
-   * model worse.
+   * Returns the run that supplies the initial weights, normally {@code found}. With {@code --from
+   * last}, its predecessor is preferred if its {@link Assessment} is useless or doubtful, or if it
+   * only made the model worse.
    */
   public static RunView source(String name, List<RunView> all, RunView found) {
     return withBestModel(found, among(name, all));
@@ -195,7 +199,9 @@ public final class Continuation {
         .orElse(view);
   }
 
-  /** Whether {@code --from} leaves the choice of the run to Coppice. */
+  /**
+   * Whether the value of {@code --from} is {@code last} or {@code last:ID}, and not a plain run id.
+   */
   public static boolean isLast(String name) {
     return name.equals(LAST) || name.startsWith(LAST + ":");
   }
@@ -264,7 +270,8 @@ public final class Continuation {
     draft.choose(POLICY, policy(draft, run), "the run continues a series");
     draft.choose(INITIAL_PRUNING, false, "the model is trained already");
     Set<Setting<?>> dropped = dropped(draft, run);
-    // Defaults are derived again, because a learning rate decay for 150 rounds does not suit 20.
+    // Apart from the model's settings, inherit only non-default values. Defaults are derived again
+    // because, for example, a learning rate decay for 150 rounds does not suit 20.
     Settings.ALL.stream()
         .filter(setting -> !dropped.contains(setting) && !setting.isIn(INITIAL_PRUNING.key()))
         .filter(setting -> setting.isIn("model") || setting.isChanged(run))
@@ -306,7 +313,9 @@ public final class Continuation {
     if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
       FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
     }
-    if (draft.isPrivate() != (run.getPrivacy() != null)) { // an epsilon also switches it on
+    // Compare the outcome instead of the user's setting, because an epsilon also enables secure
+    // aggregation.
+    if (draft.isPrivate() != (run.getPrivacy() != null)) {
       dropped.addAll(OF_PRIVACY);
     }
     DEPENDENTS.forEach(
@@ -326,8 +335,8 @@ public final class Continuation {
    * The settings for the remaining rounds of an interrupted run without differential privacy. The
    * learning rate keeps falling, and pruning keeps its target.
    *
-   * @param next the first round that the run has not closed
-   * @param notes is told if pruning cannot continue
+   * @param next the first round that the run has not completed
+   * @param notes receives a message if too few rounds are left to prune
    */
   public static Overrides rest(TrainingPlan run, int next, Consumer<Diagnostic> notes) {
     TrainingRun definition = run.definition();
@@ -343,7 +352,8 @@ public final class Continuation {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
     if (rounds < UnitPruning.MIN_ROUNDS && DeviceBudget.of(definition).isSet()) {
-      rest = rest.with(ROUNDS, UnitPruning.MIN_ROUNDS); // the model may not fit yet
+      // Add rounds to finish pruning, because the model may still exceed the device's limits.
+      rest = rest.with(ROUNDS, UnitPruning.MIN_ROUNDS);
     } else if (rounds < UnitPruning.MIN_ROUNDS) {
       notes.accept(
           Diagnostic.info(
@@ -354,9 +364,9 @@ public final class Continuation {
   }
 
   /**
-   * The pruning policy for retraining: by default none, so that the mask stays fixed. Only {@code
-   * units} with a size of the user's choice continues. Other policies would prune further in every
-   * run, and regrowing a default model's units would enlarge its updates again.
+   * Returns the pruning policy for retraining. The default is no pruning, so that the mask stays
+   * fixed and the model neither shrinks in every run nor grows back. Structured pruning ({@code
+   * units}) continues only if the user chose its target size.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
 
@@ -408,9 +418,9 @@ public final class Continuation {
   }
 
   /**
-   * The pruning target, as a share of the full network's cost: what the first run of the series
-   * reached. Later runs keep that target, because each ends a little below it, and the model would
-   * keep shrinking.
+   * Returns the pruning target as a fraction of the unpruned network's {@link UnitPruning#cost}.
+   * The whole series keeps the size that its first run reached. Each run ends slightly below its
+   * target, so using the latest size would shrink the model again and again.
    */
   private static double targetCost(TrainingPlan earlier, Mask mask, int classes) {
     Architecture network = earlier.architecture();

@@ -30,12 +30,18 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
-/** Derives settings from data: how agents prepare it, and the network's input. */
+/**
+ * Derives the preprocessing and the network's input shape from the data. The planner sees only the
+ * samples or schema of the operator, who starts the run, and histograms of the agents' data.
+ */
 public final class DataDefaults {
 
   private static final int MIN_PUBLISHED = 20;
 
-  /** The longer side of a photo has at least so many pixels. Digits and icons have fewer. */
+  /**
+   * The minimum side length, in pixels, at which an image counts as a photo and not as a digit or
+   * icon.
+   */
   private static final int PHOTO = 48;
 
   private static final int LENET_SIDE = 32;
@@ -113,7 +119,10 @@ public final class DataDefaults {
     }
   }
 
-  /** An exported model for images gets the data's classes if it lacks one of them. */
+  /**
+   * Returns the preprocessing stored in an exported model, {@code own}. For an image classifier
+   * that lacks one of the data's classes, the data's classes replace the stored ones.
+   */
   private static DataSpec withClasses(DataSpec own, DataSpec proposed, RunDraft draft) {
     return NetworkFile.backbone(draft.given()).isEmpty()
             || own.target().isPresent()
@@ -123,9 +132,9 @@ public final class DataDefaults {
   }
 
   /**
-   * Whether the network is MobileNet. It is the default for photos, unless settings contradict it.
+   * Whether the run uses the pretrained MobileNet, which is the default for classifying photos.
    *
-   * @param data before preprocessing, or {@link #shaped}
+   * @param data the raw samples, or the result of {@link #shaped}
    */
   public static boolean takesMobileNet(Dataset data, Overrides given) {
     if (given.has(FILE, NETWORK)) {
@@ -172,8 +181,9 @@ public final class DataDefaults {
   }
 
   /**
-   * Raises tiny class shares, because partners refuse very uneven class weights as a privacy risk.
-   * Probabilities stay calibrated, because they are corrected for the weights that training uses.
+   * Raises the stated frequencies of very rare classes. They determine the class weights, and data
+   * owners refuse very uneven weights as a privacy risk. Predicted probabilities stay calibrated,
+   * because they are corrected for the weights that training uses.
    */
   private static DataSpec withAllowedShares(DataSpec spec, RunDraft draft) {
     if (spec.shares().isEmpty() || !draft.isPrivate() || draft.hasDifferentialPrivacy()) {
@@ -264,9 +274,10 @@ public final class DataDefaults {
   }
 
   /**
-   * Refuses to write means of very few samples into a definition, which others will read.
+   * Checks that there are enough samples to publish their column means in the run's definition.
    *
-   * @throws UserError with the option that names the data
+   * @throws UserError if the means could reveal an individual; the message names {@code option},
+   *     such as {@code --data}
    */
   public static void checkCanPublish(String option, Dataset data) {
     if (data.kind() == DataKind.IMAGES) {
@@ -286,7 +297,7 @@ public final class DataDefaults {
     }
   }
 
-  /** The samples as the user's network takes them. */
+  /** Returns the samples, resized or reshaped to the network's input shape. */
   public static Dataset shaped(Dataset found, Overrides given) {
     boolean wantsClasses = found.target().isPresent() && !given.data("classes").classes().isEmpty();
     Dataset data = wantsClasses ? found.labelledBy(Optional.empty(), Optional.empty()) : found;

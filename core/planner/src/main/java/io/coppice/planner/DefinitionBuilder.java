@@ -36,8 +36,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Builds a run's definition from the planner's draft, and validates it. It chooses no values.
- * Mistakes are thrown as a {@link UserError} with one line each.
+ * Converts the planner's draft into a validated {@link TrainingRun}, the definition that all
+ * participants read. Invalid settings cause a {@link UserError} with one line per mistake.
  */
 record DefinitionBuilder(RunDraft draft) {
 
@@ -45,7 +45,7 @@ record DefinitionBuilder(RunDraft draft) {
     TrustedRecords.register();
   }
 
-  /** The valid definition, without id and time. */
+  /** Builds and validates the definition. Its run id and creation time are placeholders. */
   TrainingRun build() {
     TrainingRun run = fill(Settings.STORED);
     MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
@@ -69,8 +69,8 @@ record DefinitionBuilder(RunDraft draft) {
             "agents.participants is %d; it must be at least privacy.quorum, %d, or each round would wait for its deadline."
                 .formatted(asked, run.getPrivacy().getQuorum()));
       }
-      // Check the partners' signatures on their agents' keys. The general validation skips this,
-      // because it runs often, and keepers check them anyway.
+      // Check the partners' signatures on their agents' keys, so that a bad one is reported before
+      // the run starts. DefinitionValidator skips this check, because it is called often.
       Failures.throwIf(
           Voucher.fault(run, draft.facts().request().today()),
           fault -> error(TRUSTED_KEYS, TRUSTED_KEYS + ": " + fault));
@@ -78,12 +78,15 @@ record DefinitionBuilder(RunDraft draft) {
     return TrainingRun.newBuilder(TrainingPlan.withUpdateRules(run)).build();
   }
 
-  /** The definition with all settings, unchecked. */
+  /** Builds the definition without validating it. */
   TrainingRun unchecked() {
     return fill(Settings.STORED);
   }
 
-  /** Says that a policy does not use a setting, and names one that does. */
+  /**
+   * Returns the message for a setting that the pruning policy ignores, with a suggested
+   * alternative.
+   */
   String unused(Setting<?> setting, String policy) {
     if (draft.solves()) {
       return "A pretrained network is cut to --max-size and --max-macs; leave %s out."
@@ -97,7 +100,10 @@ record DefinitionBuilder(RunDraft draft) {
         .formatted(policy, setting, other);
   }
 
-  /** An unchecked definition with the settings that precede one in {@link Settings#STORED}. */
+  /**
+   * Builds a partial, unvalidated definition from the settings before {@code end} in {@link
+   * Settings#STORED}. Planning steps use it while later settings are still undecided.
+   */
   TrainingRun before(Setting<?> end) {
     return fill(Settings.STORED.subList(0, Settings.STORED.indexOf(end)));
   }
@@ -112,7 +118,8 @@ record DefinitionBuilder(RunDraft draft) {
     run.setPruning(new PruningPolicy());
     run.setEvaluation(new Evaluation());
     run.setEncoding(new Encodings());
-    // Hand-written columns lack the piecewise-linear encoding that bounds their inputs.
+    // Columns from a hand-written run file may lack the piecewise-linear encoding ("ramps") that
+    // keeps the tabular network's inputs bounded, so add it.
     boolean wantsRamps =
         draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.validatesEachRound());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
@@ -121,13 +128,15 @@ record DefinitionBuilder(RunDraft draft) {
             draft
                 .get(POLICY)
                 .or(() -> draft.ofAlgorithm(POLICY).map(Choice::value))
-                .orElse(null)); // rounds may depend on it
+                // set early, because the default number of rounds may depend on the policy
+                .orElse(null));
     settings.stream()
         .filter(setting -> !setting.isIn("data"))
         .forEach(setting -> fill(setting, run));
     if (draft.is(ALGORITHM, Algorithm.byDefault(draft.hasDifferentialPrivacy()).name())
         && settings.contains(Settings.EPSILON)) {
-      run.setAlgorithm(null); // the same run, whether or not the user names the default
+      // Leave the default unset, so that naming it explicitly gives the same definition.
+      run.setAlgorithm(null);
     }
     return run;
   }
@@ -144,7 +153,10 @@ record DefinitionBuilder(RunDraft draft) {
     }
   }
 
-  /** The content of a setting's field; null leaves it unset. */
+  /**
+   * Converts a setting's value to the form that the definition stores. Returns null to leave the
+   * field unset.
+   */
   private <T> Object resolve(Setting<T> setting, TrainingRun run) {
     T value =
         draft.isDecided(setting)
@@ -166,7 +178,10 @@ record DefinitionBuilder(RunDraft draft) {
     throw Overrides.error(List.of(draft.given().refusal(setting)));
   }
 
-  /** Refuses gradient training for a last layer that is, or was, fitted in closed form. */
+  /**
+   * Refuses gradient-descent settings if the last layer is fitted in closed form. It also refuses
+   * gradient descent on a model that was fitted that way, because that would ruin the fit.
+   */
   private void checkSteps(TrainingRun run) {
     for (Setting<?> setting : Settings.ALL) {
       if (draft.solves() && setting.isIn("training") && draft.isChanged(setting, run)) {
@@ -183,7 +198,7 @@ record DefinitionBuilder(RunDraft draft) {
     }
   }
 
-  /** Lets the policy check the settings and plan its decisions. */
+  /** Lets the pruning policy validate its settings and schedule the rounds in which it prunes. */
   private void schedule(TrainingRun run, MaskPolicy policy) {
     try {
       draft.facts().rivalDensity().ifPresent(run.getPruning()::setTargetDensity);

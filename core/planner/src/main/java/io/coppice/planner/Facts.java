@@ -17,13 +17,16 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What the {@link RunPlanner} knows besides the user's settings. Commands gather these facts, and
- * choose nothing themselves.
+ * The inputs of the {@link RunPlanner} other than the user's settings. Commands gather them, so
+ * that the planner itself needs no access to the cluster.
  *
- * @param members empty unless partners were invited to a host
- * @param histograms empty until the {@linkplain Plan#statistics statistics} have run
- * @param simulation empty unless one process plays all agents
- * @param rivalDensity in a comparison, PruneFL's final density if this run needs a density
+ * @param members the participating organisations ("partners"); empty if none were invited or
+ *     simulated
+ * @param histograms the column histograms of all agents' data; empty until the {@linkplain
+ *     Plan#statistics statistics run} has finished
+ * @param simulation how the data are partitioned, if one process simulates all agents
+ * @param rivalDensity the fraction of weights that PruneFL kept, which {@code coppice compare}
+ *     gives to other pruning policies as their target
  */
 public record Facts(
     Request request,
@@ -35,13 +38,15 @@ public record Facts(
     Optional<Double> rivalDensity) {
 
   /**
-   * What the user asks for, and when.
+   * The command for which a run is planned.
    *
-   * @param today in UTC; the partners' signatures on their agents' keys must be valid on this day
-   * @param people in the data of all partners, roughly
-   * @param command the words after {@code coppice}, so that a refusal can show them with a change
-   * @param withoutNoise the command for a run without differential privacy, which cannot continue
-   *     one with it
+   * @param today the date in UTC, on which the partners' signatures on their agents' keys must be
+   *     valid
+   * @param people the user's estimate of the number of people in all partners' data
+   * @param command the arguments after {@code coppice}, so that an error can suggest a corrected
+   *     command
+   * @param withoutNoise the arguments to suggest for training without differential privacy. They
+   *     may differ, because such a run cannot continue a differentially private one
    */
   public record Request(
       Purpose purpose,
@@ -51,20 +56,21 @@ public record Facts(
       List<String> withoutNoise) {}
 
   /**
-   * The operator's own samples. With a schema, they are a table without rows.
+   * The example data of the user who starts the run. A schema is represented as a table without
+   * rows.
    *
-   * @param own as the network takes them ({@link DataDefaults#shaped})
-   * @param proposed the preprocessing that they suggest
+   * @param own the samples, in the network's input shape (see {@link DataDefaults#shaped})
+   * @param proposed the preprocessing derived from these samples
    */
   public record Data(Dataset own, DataSpec proposed) {}
 
   /**
-   * The partners of a coalition.
+   * The partners that were invited to train together.
    *
-   * @param partners those who have joined, sorted by name
-   * @param agents theirs, sorted by id
-   * @param missing the names of those who are only invited
-   * @param terms their requirements for differential privacy, by name, as far as reported
+   * @param partners the partners that have joined, sorted by name
+   * @param agents the public keys of their agents, sorted by agent id
+   * @param missing the names of the invited partners that have not joined yet
+   * @param terms the differential privacy requirements that partners have reported, by partner name
    */
   public record Members(
       List<Partner> partners,
@@ -77,13 +83,14 @@ public record Facts(
   }
 
   /**
-   * The earlier runs from which a run is retrained.
+   * The earlier runs on which retraining builds.
    *
-   * @param latest gives the settings, even if its model is skipped: its privacy settings must carry
-   *     over
-   * @param source gives the initial model, which has {@code mask} after the round that {@code link}
-   *     names
-   * @param classes in the newest data; unknown ones are added, unless the user names all
+   * @param latest the run whose settings are inherited. That holds even if its model is too poor to
+   *     use, because privacy settings must carry over
+   * @param source the run that supplies the initial weights. {@code link} names the round, and
+   *     {@code mask} is the pruning mask after it
+   * @param classes the classes in the newest data. New ones are added to the model, unless the user
+   *     sets {@code data.classes}
    */
   public record Previous(
       TrainingPlan latest,
@@ -92,7 +99,7 @@ public record Facts(
       Mask mask,
       List<String> classes) {
 
-    /** Says why the model cannot continue. */
+    /** Returns the error for an earlier model that does not fit the new run. */
     public UserError misfit(IllegalArgumentException why) {
       return UserError.badInput(
           why,
@@ -102,12 +109,12 @@ public record Facts(
     }
   }
 
-  /** No facts yet, except the date. */
+  /** Returns facts that hold only the purpose and today's date. */
   public static Facts of(Purpose purpose) {
     return of(purpose, Optional.empty(), List.of(), List.of());
   }
 
-  /** No facts yet, except the {@link Request}. */
+  /** Returns facts that hold only the {@link Request}. */
   public static Facts of(
       Purpose purpose, Optional<Integer> people, List<String> command, List<String> withoutNoise) {
     return new Facts(

@@ -76,7 +76,10 @@ final class FineTuning {
             .allMatch(preset -> preset.isIn(run) || !preset.setting().isChanged(run));
   }
 
-  /** Whether the run starts from weights of a classifier that gets Adam by default. */
+  /**
+   * Whether the run trains a convolutional classifier from supplied weights. Only such runs get the
+   * lower rates.
+   */
   static boolean suits(TrainingRun run) {
     return run.getModel() != null
         && run.getLoss() != Loss.SQUARED_ERROR
@@ -92,7 +95,7 @@ final class FineTuning {
         .isPresent();
   }
 
-  /** Whether a run has these defaults. */
+  /** Whether a run uses all of the fine-tuning {@link #DEFAULTS}. */
   static boolean isIn(TrainingRun run) {
     return suits(run) && DEFAULTS.stream().allMatch(choice -> choice.isIn(run));
   }

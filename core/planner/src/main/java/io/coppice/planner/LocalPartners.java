@@ -21,7 +21,10 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
-/** Makes up the partners for a demo of secure aggregation on one machine. */
+/**
+ * Creates simulated organisations ("partners") and their training agents, for a demo of secure
+ * aggregation on one machine.
+ */
 public final class LocalPartners {
 
   /** Three partners, the minimum for secure aggregation. */
@@ -41,9 +44,9 @@ public final class LocalPartners {
   }
 
   /**
-   * A coalition in which each partner has one agent, as with {@code coppice join}.
+   * Creates {@code count} partners with one agent each, as {@code coppice join} would.
    *
-   * @param keys gives the key of a partner or agent
+   * @param keys returns the key pair for a partner's name or an agent's id
    */
   public static Facts.Members of(int count, Function<String, KeyPair> keys) {
     IntFunction<String> name =

@@ -28,16 +28,21 @@ final class NetworkFile {
     return UserError.reading("--model", () -> OnnxNetwork.read(file).architecture());
   }
 
-  /** The user's network, if it is for images. */
+  /**
+   * Returns the user's network as a backbone for transfer learning; empty unless it takes images.
+   */
   static Optional<Backbone> backbone(Overrides given) {
     try {
       return path(given).map(given::backbone).filter(Backbone::takesImages);
     } catch (IllegalArgumentException e) {
-      return Optional.empty(); // the planner says what is wrong with the file
+      return Optional.empty(); // a later planning step reports the invalid file
     }
   }
 
-  /** The layers of the user's file, to ask about its input. It may lack a head. */
+  /**
+   * Returns the layers of the user's network, so that callers can inspect its input. An image
+   * network gets a placeholder classification head, because its file may have none.
+   */
   static Optional<LayerStack> layers(Overrides given) {
     return backbone(given)
         .map(base -> UserError.reading("--model", () -> base.withHead(2).architecture()))
@@ -50,7 +55,7 @@ final class NetworkFile {
     try {
       return path(given).flatMap(OnnxNetwork::preparation);
     } catch (IllegalArgumentException e) {
-      return Optional.empty(); // the planner says what is wrong with the file
+      return Optional.empty(); // a later planning step reports the invalid file
     }
   }
 
@@ -60,15 +65,16 @@ final class NetworkFile {
   }
 
   /**
-   * Whether the first layer scales pixels. One factor for all channels is read as an activation.
+   * Whether the first layer scales pixels. It looks for an activation, because the ONNX importer
+   * represents scaling by a single factor as a linear activation.
    */
   private static boolean scalesPixels(LayerStack stack) {
     return stack.input().height() > 1 && stack.layers().getFirst() instanceof LayerSpec.Activation;
   }
 
   /**
-   * Whether the user's network expects pixels from 0 to 255. The sign is that it first divides by
-   * more than ten, as with Keras' Rescaling.
+   * Whether the user's network expects pixels from 0 to 255. That is assumed if its first layers
+   * divide the input by more than ten, as Keras' {@code Rescaling} does.
    */
   static boolean expectsBytes(Overrides given) {
     double factor = 1;

@@ -27,21 +27,25 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Chooses {@code privacy.epsilon} from the partners' requirements and remaining privacy budgets. It
- * never plans to spend more than half of a budget on one run; only the operator's {@code --epsilon}
- * does that.
+ * Chooses {@code privacy.epsilon} from the requirements and remaining privacy budgets of the
+ * participating organisations ("partners"). By default, a run gets a quarter or half of the
+ * smallest budget.
  *
- * @param partners the terms that they have reported, by name
+ * <p>Budgets are computed in mu squared of Gaussian differential privacy, because that adds up over
+ * runs.
+ *
+ * @param partners each partner's reported requirements and budget, by name
  * @param keepers the number of partners that each add privacy noise to the sums
- * @param request has the commands that a refusal suggests
+ * @param request the user's command, from which errors derive the alternatives that they suggest
  */
 public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.Request request) {
 
   private static final double MIN_EPSILON = 0.5;
 
   /**
-   * The people needed per unit of noise, sqrt(keepers) / mu: for a useful model, and for one that
-   * loses little accuracy. Both are estimates from simulations on four tables.
+   * Multiplied by the noise level, sqrt(keepers) / mu, this gives the number of people needed for a
+   * useful model. {@link #AMPLE} does the same for a model that loses little accuracy. Both are
+   * estimates from simulations on four tabular data sets.
    */
   private static final double USEFUL = 450;
 
@@ -66,9 +70,9 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   }
 
   /**
-   * Chooses the epsilon of the histograms that precede a training without differential privacy. If
-   * any partner's budget is charged for them, they take a quarter of the smallest one. Spent budget
-   * is ignored, so that repeating the command plans the same run.
+   * Chooses the epsilon of the column histograms that prepare a run without differential privacy.
+   * If any partner requires differential privacy, they get a quarter of the smallest total budget.
+   * What is already spent is ignored, so that repeating the command plans the same run.
    */
   static void chooseBeforeNoiselessTraining(RunDraft histograms) {
     NoiseChoice choice = of(histograms.facts(), 0);
@@ -215,10 +219,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
         .collect(Collectors.joining(" ", Shell.coppice() + " ", ""));
   }
 
-  /**
-   * Returns the partners' terms after a run that is charged to all their budgets, such as
-   * statistics.
-   */
+  /** Returns a copy in which every partner has spent a further {@code muSquared} of its budget. */
   private NoiseChoice after(double muSquared) {
     Map<String, NoiseTerms> later = new TreeMap<>(partners);
     later.replaceAll(
@@ -228,7 +229,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
     return new NoiseChoice(later, keepers, request);
   }
 
-  /** How many runs with an epsilon the partners' budgets allow, in a sentence. */
+  /** Returns a message that says how many runs with this epsilon the partners' budgets allow. */
   public static String allowance(Facts facts, double epsilon) {
     return of(facts, 0).allowance(epsilon);
   }

@@ -33,8 +33,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * How a table is learnt under differential privacy: noisy histograms first, and then a small
- * network. Both runs share the epsilon that was planned for the whole.
+ * Chooses the defaults for tabular data under differential privacy. One run collects noisy
+ * histograms for the preprocessing, and a second one trains a small network. The user's epsilon
+ * covers both together.
  */
 public final class NoiseDefaults {
 
@@ -44,8 +45,8 @@ public final class NoiseDefaults {
   private static final Set<String> SMALL = Set.of("logistic", SHALLOW, Architecture.TABULAR);
 
   /**
-   * The people needed per unit of noise for a hidden layer. With fewer, logistic regression is
-   * used.
+   * A hidden layer is used only if the number of people is at least this multiple of the
+   * histograms' noise level. Otherwise the model is a logistic regression.
    */
   private static final int FOR_HIDDEN_LAYER = 1000;
 
@@ -58,7 +59,10 @@ public final class NoiseDefaults {
 
   private NoiseDefaults() {}
 
-  /** Whether {@link TableDpSgd} suits a draft for the rows of a table. */
+  /**
+   * Whether the run has differential privacy, and the user's network and algorithm allow {@link
+   * TableDpSgd}.
+   */
   static boolean suit(RunDraft draft) {
     return draft.hasDifferentialPrivacy()
         && !draft.given().has(FILE)
@@ -66,12 +70,12 @@ public final class NoiseDefaults {
         && draft.given().get(ALGORITHM).orElse(TableDpSgd.NAME).equals(TableDpSgd.NAME);
   }
 
-  /** Whether a definition trains as these defaults do. */
+  /** Whether a run trains with {@link TableDpSgd}. */
   static boolean areIn(TrainingRun run) {
     return TableDpSgd.isOf(run);
   }
 
-  /** Chooses algorithm and network of a draft that these defaults {@link #suit}. */
+  /** Chooses the algorithm and the network. Call it only if {@link #suit} is true. */
   static void chooseTraining(RunDraft draft) {
     draft.choose(TABLE_DP_SGD);
     draft.choose(NETWORK, SHALLOW, "each weight gets noise, so fewer are better");
@@ -83,8 +87,8 @@ public final class NoiseDefaults {
   }
 
   /**
-   * Whether histograms are possible: the samples are single rows, and epsilon is large enough to
-   * share.
+   * Whether noisy histograms can be collected: each sample is one table row, and their part of
+   * epsilon reaches {@link #MIN_EPSILON}.
    */
   static boolean allowHistograms(RunDraft draft, Dataset table) {
     return table.kind() == DataKind.TABLE && epsilonOfHistograms(draft) >= MIN_EPSILON;
@@ -179,7 +183,8 @@ public final class NoiseDefaults {
             && earlier.dataKind().hasColumnNames()
             && suit(draft);
 
-    if (isTable || (wasTable && earlier.continuesFrom().isEmpty())) { // later runs inherit these
+    // Choose these values only once, because further retraining inherits them.
+    if (isTable || (wasTable && earlier.continuesFrom().isEmpty())) {
       String gentle = "budgets may leave few people";
       draft.choose(TABLE_DP_SGD);
       draft.choose(ROUNDS, 25, gentle);

@@ -47,11 +47,16 @@ public final class Overrides {
   /** The most unknown settings that an error message lists. */
   private static final int MAX_PROBLEMS = 20;
 
-  /** A key that run files may have, but that is not stored in the run's definition. */
+  /**
+   * The run file's key that says whether its preprocessing comes from real rows or from public
+   * knowledge. It is not stored in the run's definition.
+   */
   private static final String ORIGIN = "data.origin";
 
   /**
-   * @param place start of messages about it, such as the line in a file
+   * An unparsed value, and where the user wrote it.
+   *
+   * @param place the prefix for error messages, such as the file name and line
    * @param name the setting as the user wrote it
    */
   record Source(JsonNode json, String place, String name) {
@@ -61,7 +66,9 @@ public final class Overrides {
   }
 
   /**
-   * @param value empty for the word none, and if there is a mistake
+   * The result of parsing a value.
+   *
+   * @param value the parsed value; empty if the user wrote {@code none} or an invalid value
    */
   private record Given(Source source, Optional<?> value, Optional<String> mistake) {}
 
@@ -102,7 +109,7 @@ public final class Overrides {
   /**
    * Adds a setting from {@code --set}.
    *
-   * @param assignment such as {@code training.batch=20}
+   * @param assignment the key and value, such as {@code training.batch=20}
    */
   public Overrides set(String assignment) {
     int equals = assignment.indexOf('=');
@@ -128,8 +135,8 @@ public final class Overrides {
   }
 
   /**
-   * {@code encoding} is short for {@code encoding.delta}, which the other encodings follow by
-   * default.
+   * Parses and stores one value. The key {@code encoding} is short for {@code encoding.delta},
+   * which the other encodings follow by default.
    */
   private void set(String key, Source source) {
     Optional<Setting<?>> setting =
@@ -173,9 +180,7 @@ public final class Overrides {
             .orElse("; 'coppice run example' lists them.");
   }
 
-  /**
-   * A copy with a value that a program gives in the user's place. Null stands for the word none.
-   */
+  /** Returns a copy with a value set as if the user had given it. Null means {@code none}. */
   public <T> Overrides with(Setting<T> setting, T value) {
     Overrides copy = only(_ -> true);
     String text = value == null ? "none" : setting.type().writer().apply(value);
@@ -188,7 +193,10 @@ public final class Overrides {
     return copy;
   }
 
-  /** A copy with another policy, without the settings that only the old policy uses. */
+  /**
+   * Returns a copy with another pruning policy, and without the settings that this policy does not
+   * use.
+   */
   public Overrides withPolicy(String name) {
     MaskPolicy policy = MaskPolicy.named(name);
     Set<Setting<?>> unused = new HashSet<>();
@@ -228,20 +236,20 @@ public final class Overrides {
     return copy;
   }
 
-  /** Whether the user gave at least one of these settings, even as none. */
+  /** Whether the user gave at least one of these settings, even with the value {@code none}. */
   public boolean has(Setting<?>... settings) {
     return Stream.of(settings).anyMatch(given::containsKey);
   }
 
-  /** The value that the user gave; empty if it is none or wrong. */
-  @SuppressWarnings("unchecked") // the setting's own parser has made it
+  /** Returns the user's value; empty if it is missing, {@code none} or invalid. */
+  @SuppressWarnings("unchecked") // the value comes from this setting's parser
   public <T> Optional<T> get(Setting<T> setting) {
     return has(setting) ? (Optional<T>) given.get(setting).value() : Optional.empty();
   }
 
-  /** Whether the user gave a value other than that of a definition. */
+  /** Whether the user gave this setting a value that differs from the one in {@code run}. */
   <T> boolean differs(Setting<T> setting, TrainingRun run) {
-    // A group that is switched off is unset in a definition.
+    // A definition stores a disabled group of settings, such as privacy, as null instead of false.
     boolean isOff = get(setting).equals(Optional.of(false)) && setting.is(run, null);
     return has(setting) && !isOff && !setting.is(run, get(setting).orElse(null));
   }
@@ -251,7 +259,10 @@ public final class Overrides {
     return given.keySet().stream().filter(setting -> !get(setting).equals(Optional.of(false)));
   }
 
-  /** The file of settings, if it says that its preprocessing was taken from real rows. */
+  /**
+   * Returns the run file if it has {@code data.origin: rows}, which means that its preprocessing
+   * was computed from real data.
+   */
   public Optional<Path> fileFromRows() {
     return fileFromRows;
   }
@@ -284,7 +295,8 @@ public final class Overrides {
   }
 
   /**
-   * The definition that follows from these settings alone, without data and partners.
+   * Plans a run from these settings and the defaults alone, without looking at data or
+   * participants.
    *
    * @throws UserError with one line per mistake
    */
@@ -326,7 +338,7 @@ public final class Overrides {
     return given.get(setting).source().name();
   }
 
-  /** Says which values a setting allows. */
+  /** Returns the error message for an invalid value, which lists the allowed ones. */
   String refusal(Setting<?> setting) {
     return (has(setting)
             ? given.get(setting).source()
@@ -346,7 +358,7 @@ public final class Overrides {
     try {
       return DataSpec.read(add(part, JsonNodeFactory.instance.objectNode()));
     } catch (IllegalArgumentException e) {
-      return DataSpec.ofClasses(List.of()); // appliedTo reports it
+      return DataSpec.ofClasses(List.of()); // appliedTo() reports the mistake later
     }
   }
 
@@ -362,7 +374,10 @@ public final class Overrides {
     return data;
   }
 
-  /** A preprocessing with the user's changes. Throws a {@link UserError} if they are wrong. */
+  /**
+   * Applies the user's {@code data.*} settings to a proposed preprocessing. Throws a {@link
+   * UserError} if the result is invalid.
+   */
   DataSpec appliedTo(DataSpec proposed) {
     Map<String, String> places = new LinkedHashMap<>();
     given.keySet().stream()

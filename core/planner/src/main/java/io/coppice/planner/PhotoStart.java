@@ -30,7 +30,7 @@ record PhotoStart(MobileNet network, Shape input) {
    */
   private static final int CLASSES = 20;
 
-  /** Room for the parts of a file that are not weights. */
+  /** The estimated bytes in a model file other than its weights. */
   private static final int OTHER_BYTES = 12_000;
 
   static PhotoStart of(Overrides given) {
@@ -44,8 +44,8 @@ record PhotoStart(MobileNet network, Shape input) {
   }
 
   /**
-   * The widest truncated network that fits unpruned, with the largest input; or else the smallest
-   * one.
+   * Picks the widest truncated network, and then the largest input, that fit the device without
+   * pruning. If nothing fits, it picks the smallest of both.
    */
   private static PhotoStart dense(DeviceBudget budget, Optional<Shape> input) {
     List<PhotoStart> starts =
@@ -79,8 +79,9 @@ record PhotoStart(MobileNet network, Shape input) {
   }
 
   /**
-   * The smallest input that still exceeds the multiplication limit after pruning to the size limit,
-   * so that both limits are used up. If none does, the largest.
+   * Picks an input size that makes full use of the device's limits. That is the smallest one at
+   * which the network, pruned to the file size limit, still has too many multiplications; further
+   * pruning removes the excess. If there is no such size, it picks the largest.
    */
   private static Shape input(MobileNet network, DeviceBudget budget) {
     if (!budget.isSet()) {

@@ -18,15 +18,15 @@ import java.util.function.IntFunction;
 import java.util.function.Supplier;
 
 /**
- * What the {@link RunPlanner} has decided.
+ * The result of the {@link RunPlanner}: a run's settings, and the reasons for them.
  *
- * @param definition valid, but without id and time. For retraining, its initial weights are
- *     placeholder zeros
- * @param statistics a run that must come first. Its result is a fact for the next plan; until then,
- *     the definition follows from the operator's data alone
- * @param reasons one for each setting that has a value
- * @param diagnostics what the user should know
- * @param parameters reads the initial weights of an imported network, in layout order
+ * @param definition the validated settings. The run id and creation time are placeholders, and so
+ *     are the initial weights when retraining
+ * @param statistics a run that must first collect column histograms from the agents. If present,
+ *     {@code definition} is provisional: plan again with the histograms in the {@link Facts}
+ * @param reasons an explanation for each setting that has a value
+ * @param diagnostics notes and warnings for the user
+ * @param parameters reads the initial weights of an imported network, as one flat array
  */
 public record Plan(
     TrainingRun definition,
@@ -47,14 +47,16 @@ public record Plan(
   /** Why a setting has its value, in a few words. */
   public record Reason(Setting<?> setting, String value, Origin origin, String why) {}
 
-  /** The definition with an id, and the present time. */
+  /** Returns the definition with this run id, and with the current time as its creation time. */
   public TrainingRun named(String id) {
     return TrainingRun.newBuilder(definition).setRunId(id).setCreatedAt(Instant.now()).build();
   }
 
   /**
-   * The initial weights of the {@link #named} run, as records for a number of partitions. None for
-   * Coppice's own networks.
+   * Returns a function from the number of Kafka partitions to the records that hold the initial
+   * weights. Built-in networks need no records, because they are initialised from the seed.
+   *
+   * @param run the result of {@link #named}
    */
   public IntFunction<List<CheckpointShard>> weights(TrainingRun run) {
     Optional<float[]> initial = parameters.get();
@@ -64,7 +66,7 @@ public record Plan(
             .orElse(List.of());
   }
 
-  /** Prints the settings that follow from the facts or the algorithm, and why. */
+  /** Prints the settings that the planner or the algorithm chose, each with its reason. */
   public void explain(PrintWriter out) {
     explain("Settings chosen for this run (change them with --set)", Origin.PLANNER, 25, out);
     explain(

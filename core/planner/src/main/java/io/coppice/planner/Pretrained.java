@@ -48,7 +48,7 @@ final class Pretrained {
           RunDefinition.NO_PRUNING,
           "the network has no channels to spare, so it stays whole");
     }
-    // Later steps build the definition again, and must not read a large file each time.
+    // Keep the model in the draft, so that later planning steps need not read a large file again.
     draft.startFrom(
         hasNewHead(draft)
             ? UserError.reading("--model", () -> ModelFile.toLog(network(draft)))
@@ -60,7 +60,7 @@ final class Pretrained {
         .ifPresent(draft::tell);
   }
 
-  /** The initial weights of an imported network, in layout order. */
+  /** Returns the initial weights of an imported network, as one flat array. */
   static Optional<float[]> parameters(RunDraft draft) {
     return hasNewHead(draft)
         ? Optional.of(ModelFile.parameters(network(draft)))
@@ -87,12 +87,18 @@ final class Pretrained {
         .orElse(network.equals(Optional.of(MobileNet.NAME)));
   }
 
-  /** The user's network, if its outputs are not the draft's classes. */
+  /**
+   * Returns the user's image network if it needs a new head, because its outputs do not match the
+   * run's classes.
+   */
   static Optional<Backbone> unfitFile(RunDraft draft) {
     return NetworkFile.backbone(draft.given()).filter(network -> isUnfit(network, draft));
   }
 
-  /** Whether the user's network is the result of a run that gave it a new head. */
+  /**
+   * Whether the user's network has a head that an earlier Coppice run added. Such a head counts as
+   * fitted in closed form ("solved").
+   */
   static boolean isSolved(RunDraft draft) {
     return NetworkFile.backbone(draft.given()).filter(Backbone::hasAddedHead).isPresent();
   }
@@ -110,7 +116,8 @@ final class Pretrained {
 
   private static boolean isUnfit(Backbone network, RunDraft draft) {
     List<String> classes = classes(draft);
-    // Users may rename the classes of an exported model.
+    // Class names that the user gave only rename an exported model's classes, so they need no new
+    // head.
     boolean hasOthers =
         !draft.given().has(CLASS_NAMES)
             && !(draft.given().has(CLASSES) && draft.data().classes().isEmpty())
@@ -130,9 +137,10 @@ final class Pretrained {
   }
 
   /**
-   * The network of a draft that {@linkplain #hasNewHead has a new head}.
+   * Returns the pretrained network with its new head. Call it only if {@link #hasNewHead} is true.
    *
-   * @throws UserError if its weights cannot be had, or it does not fit the data
+   * @throws UserError if the weights cannot be downloaded or read, or the network does not fit the
+   *     data
    */
   static OnnxNetwork network(RunDraft draft) {
     int classes = classes(draft).size();

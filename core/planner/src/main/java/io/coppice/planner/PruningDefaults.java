@@ -38,7 +38,10 @@ import java.util.stream.Stream;
  */
 final class PruningDefaults {
 
-  /** Pruning that saves less than this share is not worth it. */
+  /**
+   * Pruning is not worthwhile if it saves less than this fraction of the network's cost or of the
+   * upload.
+   */
   private static final double MIN_SAVING = 0.15;
 
   /**
@@ -47,7 +50,10 @@ final class PruningDefaults {
    */
   static final int PRUNEFL_ROUNDS = 100;
 
-  /** With more classes, a tabular network must train for a while before it is pruned. */
+  /**
+   * Up to this many classes, a tabular network is pruned from the first round. With more, it must
+   * train first.
+   */
   private static final int FEW_CLASSES = 5;
 
   static final int MANY_CLASSES = 10;
@@ -80,7 +86,10 @@ final class PruningDefaults {
     }
   }
 
-  /** Chooses a policy and its settings, unless the user wants another one. */
+  /**
+   * Applies a pruning policy (the first choice) and its settings, unless the user has named another
+   * policy.
+   */
   static void take(RunDraft draft, List<Choice<?>> choices) {
     if (draft.given().get(POLICY).stream().allMatch(choices.getFirst().value()::equals)) {
       choices.forEach(draft::choose);
@@ -101,9 +110,9 @@ final class PruningDefaults {
   }
 
   /**
-   * The default pruning policy as the first choice, followed by its settings.
+   * Returns the default pruning policy, followed by its settings.
    *
-   * @param run has its data, network and rounds
+   * @param run a partial definition in which data, network and rounds are already set
    */
   static List<Choice<?>> of(TrainingRun run) {
     if (DeviceBudget.of(run).isSet() && ImportedNetwork.hasLayers(run)) {
@@ -131,7 +140,7 @@ final class PruningDefaults {
   /**
    * Like {@link #of}, under limits on the model's size or multiplications.
    *
-   * @param start the units that the run begins with
+   * @param start the network's layers, without the units that earlier runs have pruned
    */
   static List<Choice<?>> withinBudget(TrainingRun run, LayerStack start) {
     if (DeviceBudget.ofNetwork(run).holds(start)) {
@@ -143,7 +152,7 @@ final class PruningDefaults {
         : List.of(policy);
   }
 
-  /** Whether a run that cuts units has the size that it would get by default. */
+  /** Whether a run with structured pruning has the default target size. */
   static boolean areIn(TrainingRun run) {
 
     if (RunDefinition.hasDifferentialPrivacy(run)) {

@@ -14,13 +14,16 @@ import io.coppice.schemas.TrainingRun;
 
 /** What a run is planned for. Some commands have defaults of their own. */
 public enum Purpose {
-  /** A run on a cluster, which uses secure aggregation unless the operator says otherwise. */
+  /**
+   * A real run on a cluster, started with {@code coppice run start}. It uses secure aggregation by
+   * default.
+   */
   OPERATOR,
   /** A run on one machine, without secure aggregation unless the user asks for it. */
   EXPERIMENT,
   /**
-   * The demo with its default settings. Only it gets few rounds, because other settings may need
-   * many.
+   * The demo with unchanged settings. It is shortened to 50 rounds, which might be too few with
+   * other settings.
    */
   FIRST_DEMO,
   /** The demo on the bundled digits, with other settings. */
@@ -28,7 +31,10 @@ public enum Purpose {
 
   /** One of several runs that differ only in their pruning policy. */
   COMPARISON,
-  /** A definition to check data with, never to run. Weights that would be downloaded are zeros. */
+  /**
+   * A run that is planned only to check data against it. Pretrained weights are zeros, to avoid a
+   * download.
+   */
   CHECK;
 
   /**

@@ -31,9 +31,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The settings that decide how much the summed updates reveal without differential privacy:
- * network, steps, batch, rates, rounds, pruning and encoding. A data owner must approve them unless
- * they are Coppice's defaults.
+ * Compares a run's training settings (its "recipe") with Coppice's defaults. Without differential
+ * privacy, settings such as network, batch size and learning rate decide how much the aggregated
+ * updates reveal. A data owner must therefore approve non-default values.
  */
 public final class Recipe {
 
@@ -48,7 +48,8 @@ public final class Recipe {
   private Recipe() {}
 
   /**
-   * The settings that {@code run start} would not choose by itself for such data, as values by key.
+   * Returns the settings that differ from the defaults for this kind of data, as a map from key to
+   * value.
    *
    * @param run a run with secure aggregation and without differential privacy
    */

@@ -33,10 +33,10 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What the steps of the {@link RunPlanner} have decided so far. A value comes from the first {@link
- * Plan.Origin} that has one.
+ * The mutable state of a run while the steps of the {@link RunPlanner} choose its settings. If a
+ * setting has values from several sources, the order of {@link Plan.Origin} decides.
  *
- * <p>A step may ask which value a setting has, but not whether the user has mentioned it. Otherwise
+ * <p>Steps should depend on a setting's value, and not on whether the user gave it. Otherwise
  * explicitly setting a default value would change the run.
  */
 final class RunDraft {
@@ -91,7 +91,10 @@ final class RunDraft {
     chosen.put(choice.setting(), choice);
   }
 
-  /** Replaces even the user's value, by one that is derived from it. */
+  /**
+   * Sets a value that overrides even the user's, such as the part of the user's epsilon that is
+   * left for training.
+   */
   <T> void derive(Setting<T> setting, T value, String reason) {
     given = given.only(other -> !other.equals(setting));
     choose(setting, value, reason);
@@ -105,7 +108,7 @@ final class RunDraft {
     setting.value(earlier).ifPresent(content -> inherited.put(setting, content));
   }
 
-  /** Whether the user or a step has set a value, even none. */
+  /** Whether the user or a step has set a value, including the explicit value {@code none}. */
   boolean isDecided(Setting<?> setting) {
     return given.has(setting) || chosen.containsKey(setting);
   }
@@ -128,7 +131,7 @@ final class RunDraft {
   /**
    * Whether the user has given a value other than the planned one.
    *
-   * @param run complete up to and including the setting
+   * @param run a definition that is filled in at least up to this setting
    */
   <T> boolean isChanged(Setting<T> setting, TrainingRun run) {
     if (!given.has(setting)) {
@@ -161,7 +164,10 @@ final class RunDraft {
         .findFirst();
   }
 
-  /** A value that goes into the definition without conversion: an inherited one, or the network. */
+  /**
+   * Returns an inherited value or the initial model, which already have the form that a {@link
+   * TrainingRun} stores. It is empty for all other values.
+   */
   Optional<Object> content(Setting<?> setting) {
     return setting.equals(FILE)
         ? model.map(Object.class::cast)
@@ -172,7 +178,7 @@ final class RunDraft {
     model = Optional.ofNullable(network);
   }
 
-  /** Sets the preprocessing, as far as the user does not give it. */
+  /** Sets the default preprocessing. The user's {@code data.*} settings override parts of it. */
   void propose(DataSpec spec) {
     proposed = spec;
   }
@@ -205,7 +211,10 @@ final class RunDraft {
     return algorithm().solvesHead();
   }
 
-  /** See {@link TrainingPlan#validatesEachRound}. */
+  /**
+   * Whether the run uses {@code fedavg-table}, in which agents score the model on held-out rows in
+   * each round.
+   */
   boolean validatesEachRound() {
     return algorithm().name().equals(TrainingPlan.TABLE_ALGORITHM);
   }
@@ -222,7 +231,10 @@ final class RunDraft {
     return List.copyOf(diagnostics);
   }
 
-  /** Plans a run of histograms before this one, with the same partners, and returns its draft. */
+  /**
+   * Plans a preceding run that collects column histograms from the same agents, and returns its
+   * draft.
+   */
   RunDraft askFirst(DataSpec schema) {
     RunDraft first = new RunDraft(given.only(SHARED_WITH_STATISTICS::contains), facts);
     chosen.values().stream()

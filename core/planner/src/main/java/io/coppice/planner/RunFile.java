@@ -30,8 +30,8 @@ import org.yaml.snakeyaml.nodes.SequenceNode;
 import org.yaml.snakeyaml.nodes.Tag;
 
 /**
- * Reads settings from a YAML or JSON file. Groups become dots: {@code training: {batch: 20}} sets
- * {@code training.batch}.
+ * Reads settings from a YAML or JSON file. Nested keys are joined with dots: {@code training:
+ * {batch: 20}} sets {@code training.batch}.
  */
 final class RunFile {
 
@@ -45,9 +45,9 @@ final class RunFile {
   }
 
   /**
-   * The values in a file's text by key. Adds its mistakes to {@code problems}.
+   * Parses a file's text into values by dotted key, and adds any errors to {@code problems}.
    *
-   * @param file name for messages; relative paths start in its directory
+   * @param file the file's path, used in messages and to resolve relative paths
    */
   static Map<String, Source> parse(String text, Path file, List<String> problems) {
     RunFile reader = new RunFile(file, problems);
@@ -155,7 +155,10 @@ final class RunFile {
     };
   }
 
-  /** A value from a command line, where lists and groups have brackets. */
+  /**
+   * Parses a command-line value. It is read as YAML if it starts with a bracket or brace, and as a
+   * string otherwise.
+   */
   static JsonNode value(String text) {
     if (text.startsWith("[") || text.startsWith("{")) {
       try {
@@ -167,7 +170,10 @@ final class RunFile {
     return TextNode.valueOf(text);
   }
 
-  /** A value as text. A list becomes [1, 2], or one item per line if one has spaces. */
+  /**
+   * Formats a value for a setting's parser. A list becomes {@code [1, 2]}, or one item per line if
+   * any item contains a space or comma.
+   */
   static String text(JsonNode value) {
     if (!value.isArray()) {
       return value.isTextual() ? value.textValue() : value.toString();

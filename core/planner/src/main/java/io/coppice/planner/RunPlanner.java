@@ -12,15 +12,15 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Turns the user's settings, and facts about data and partners, into a definition. {@code run
- * start}, {@code demo}, {@code compare} and {@code data check} all plan here.
+ * Completes the user's settings with defaults that suit the data and the participants. {@code run
+ * start}, {@code demo}, {@code compare} and {@code data check} all plan their runs here.
  *
- * <p>The same input gives the same plan. The planner uses no log, clock or terminal, and reads only
- * the network and the cost model that the settings name.
+ * <p>The same input gives the same plan. The planner does not use Kafka, the clock or the terminal.
+ * It reads only the files of the network and of the pruning cost model.
  */
 public final class RunPlanner {
 
-  /** Each step may read what earlier ones have chosen, and replace it. */
+  /** The planning steps, in order. Each may read and replace what earlier ones have chosen. */
   private static final List<Consumer<RunDraft>> STEPS =
       List.of(
           NoiseChoice::choose,
@@ -60,7 +60,8 @@ public final class RunPlanner {
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
-    // The histograms may still change the number of rounds.
+    // Warn of too few rounds only once their number is final. It can depend on the row count from
+    // histograms that are still to be collected.
     if (draft.statistics().isEmpty()
         || facts.histograms().isPresent()
         || given.has(Settings.ROUNDS)

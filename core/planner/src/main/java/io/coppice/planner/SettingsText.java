@@ -62,7 +62,8 @@ public final class SettingsText {
     DataSpec data = run.dataSpec();
     String task =
         data.columns().isEmpty()
-            ? data.classes().isEmpty() || !run.hasLayers() // only the user's script knows them
+            // with unknown layers, only the user's training script knows the classes
+            ? data.classes().isEmpty() || !run.hasLayers()
                 ? ""
                 : ", to tell " + data.classes().size() + " classes apart"
             : ", to predict '%s' from %s"
@@ -104,8 +105,8 @@ public final class SettingsText {
   }
 
   /**
-   * Describes a definition by group: the most important settings, and those that differ from their
-   * defaults.
+   * Returns a line of text for each group of settings, such as {@code training}. It lists the most
+   * important settings, and those that differ from their defaults.
    */
   public static Map<String, String> description(TrainingRun run) {
     Map<String, String> lines = new LinkedHashMap<>();
@@ -155,7 +156,10 @@ public final class SettingsText {
     return setting.text(run).orElse("none");
   }
 
-  /** Two different groups count as the same here, because their own settings are compared, too. */
+  /**
+   * Compares two values. Nested groups such as {@code privacy} count as equal if both are present,
+   * because their settings are compared one by one.
+   */
   private static boolean isSame(Optional<Object> one, Optional<Object> other) {
     return Objects.equals(one, other) || (isGroup(one) && isGroup(other));
   }

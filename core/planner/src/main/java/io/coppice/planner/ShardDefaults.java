@@ -13,10 +13,16 @@ final class ShardDefaults {
   /** The most shards by default: enough that several remain after heavy pruning. */
   private static final int SHARDS = 8;
 
-  /** Runs with many agents get fewer, because the coordinator checks each shard of each update. */
+  /**
+   * The most shards in a run with many agents. It is lower, because each shard of each agent's
+   * update must be checked.
+   */
   private static final int SHARDS_OF_LARGE_RUNS = 4;
 
-  /** With fewer values per shard, handling its Kafka record takes longer than summing them. */
+  /**
+   * The minimum number of values per shard. With fewer, handling the Kafka record takes longer than
+   * summing them.
+   */
   private static final int MIN_VALUES = 7_680;
 
   /**
@@ -39,7 +45,8 @@ final class ShardDefaults {
     } catch (IllegalArgumentException _) {
       return; // the validator will say what is wrong with the network
     }
-    // A few partners on one host have a single aggregator, so more shards would only add traffic.
+    // Small federations on one host have a single aggregator, so more shards would only add
+    // traffic.
     boolean isCluster =
         draft.facts().members().isEmpty()
             && run.definition().getParticipation().getExpectedAgents() >= MIN_AGENTS;

@@ -20,17 +20,18 @@ import java.util.Optional;
 /**
  * Describes the data of a simulated federation, which one process partitions among its agents.
  *
- * @param samples all of them, including those that were held out for tests
- * @param groups the number of groups of samples that stay together; each agent needs one
- * @param sites the samples of each value of {@code --partition by:COLUMN}; empty for other
- *     partitions
- * @param hasThinLinks whether the links of the agents are slowed down
+ * @param samples the total number of samples, including the test set
+ * @param groups the number of groups that must not be split, such as one person's rows. Each agent
+ *     needs at least one
+ * @param sites the sample indices for each value ("site") of the column in {@code --partition
+ *     by:COLUMN}; empty for other partitioning schemes
+ * @param hasThinLinks whether the agents' bandwidth is throttled
  */
 public record Simulation(int samples, int groups, Map<String, int[]> sites, boolean hasThinLinks) {
 
   /**
-   * A column with more values probably names writers or devices, which are too many to get an agent
-   * each.
+   * The most sites that get an agent each. A column with more values probably identifies people or
+   * devices instead of organisations.
    */
   private static final int MAX_SITES = RunDefinition.LARGE_AGENTS - 1;
 
@@ -57,7 +58,9 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
         : defaultChoice;
   }
 
-  /** The sites with fewer samples than this, each with its size. */
+  /**
+   * Returns the sites with fewer than {@code min} samples, as texts such as "north (3 samples)".
+   */
   public List<String> sitesBelow(int min) {
     return sites.entrySet().stream()
         .filter(site -> site.getValue().length < min)
@@ -90,8 +93,8 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
     }
     Optional<Facts.Members> members = draft.facts().members();
     if (draft.isPrivate() && sites.size() > DefinitionRules.MAX_KEEPERS && members.isPresent()) {
-      // Use as few keepers as a real federation of so many sites would, even if they share agents
-      // here.
+      // In a real federation of so many sites, only a few would be keepers, who unmask the sums of
+      // secure aggregation. Simulate that, even if sites share agents here.
       List<String> keepers = members.get().names().subList(0, CoalitionDefaults.DEFAULT_KEEPERS);
       draft.choose(Settings.KEEPERS, keepers, "as with so many partners");
     }

@@ -21,9 +21,9 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Optional;
 
 /**
- * Chooses the algorithm {@code fedavg-table} for a table without differential privacy, unless the
- * user names another model or algorithm. The algorithm itself refuses settings that it cannot
- * honour.
+ * Chooses {@code fedavg-table}, the variant of FedAvg with held-out validation rows, for tabular
+ * data without differential privacy. It does not apply if the user names another model or
+ * algorithm.
  */
 final class TableDefaults {
 
@@ -98,8 +98,8 @@ final class TableDefaults {
   }
 
   /**
-   * Whether retraining can stay with {@code fedavg-table}. The earlier run must have used it, too,
-   * or it has trained on the validation rows.
+   * Whether retraining can use {@code fedavg-table}. The earlier run must have used it too, because
+   * its model might otherwise have been trained on the validation rows.
    */
   static boolean continues(RunDraft draft) {
     Facts.Previous previous = draft.facts().previous().orElseThrow();

@@ -48,7 +48,10 @@ public final class TrainingDefaults {
   /** Tables with fewer rows are small: few agents and rounds are enough. */
   static final int SMALL = 1000;
 
-  /** With fewer images, initial pruning on a single agent would overfit that agent's data. */
+  /**
+   * Image sets below this size get no initial pruning, because that runs on a single agent and
+   * would overfit its data.
+   */
   private static final int FEW_IMAGES = 10_000;
 
   /** The batch size, by the minimum number of samples per agent. */
@@ -108,6 +111,8 @@ public final class TrainingDefaults {
   }
 
   /**
+   * Chooses the training settings for a known or estimated amount of data.
+   *
    * @param samples the total number of samples over all agents
    * @param ofAgent the number of samples per agent
    */
@@ -161,10 +166,12 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Replaces LeNet-5 by the tiny network for small images, or under device limits. A LeNet-5 within
-   * the limits is kept if the user asks for pruning, or for differential privacy, with which the
-   * tiny network is untested. Without limits, it is also kept to show pruning in a bundled demo
-   * without secure aggregation.
+   * Replaces the default LeNet-5 by the network {@code tiny} if the images are small, or the model
+   * must fit a device's limits.
+   *
+   * <p>A LeNet-5 that meets all limits is kept if the user asks for pruning, or for differential
+   * privacy, with which {@code tiny} is untested. The bundled demo also keeps it by default, to
+   * have something to prune.
    */
   static void chooseTiny(RunDraft draft) {
     Overrides given = draft.given();
@@ -208,8 +215,8 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Gives conv2 binary cross-entropy, as PruneFL's authors do, and a lower learning rate, because
-   * it diverges otherwise.
+   * Chooses binary cross-entropy, as in PruneFL, and a lower learning rate for the network {@code
+   * conv2}. It diverges with the usual defaults.
    */
   static void chooseForConv2(RunDraft draft) {
     if (draft.is(NETWORK, "conv2")
@@ -240,9 +247,9 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Whether a setting's value could be a default for this kind of data, and so needs no extra
-   * consent. A partner does not know how many rows the others have, so the defaults for all sizes
-   * count.
+   * Whether a setting's value could be a default for this kind of data, so that a data owner need
+   * not approve it. The defaults for all data sizes count, because an owner does not know how many
+   * rows the others have.
    */
   static boolean mayChoose(TrainingPlan run, Setting<?> setting) {
     TrainingRun definition = run.definition();
@@ -251,7 +258,8 @@ public final class TrainingDefaults {
     String network = definition.getArchitecture().getNetwork();
     boolean areImages = run.dataKind() == DataKind.IMAGES;
     boolean isTable = run.dataKind() == DataKind.TABLE;
-    // A malicious operator could resize photos to a thin strip, to pass off an MLP as the default.
+    // The MLP is the default only for images too small for LeNet-5. A malicious run could resize
+    // photos to a thin strip to pass it off as the default.
     boolean isStrip =
         areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
     Map<Setting<?>, Boolean> isChosen =
