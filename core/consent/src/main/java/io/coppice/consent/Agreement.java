@@ -10,14 +10,15 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * An owner's answer to one preprocessing, as it is stored in JSON.
+ * A data owner's decision on one way of preprocessing the data, as it is stored in JSON.
  *
- * @param preprocessing empty if only the answer was recovered, until a run has it again
- * @param differences from the owner's schema, when the question came up
- * @param derivedFrom identifies the statistics run whose consent covered this preprocessing. Each
- *     covers only one
- * @param recovered whether the answer is from a damaged or edited file. What it has covered is
- *     unknown, so no other preprocessing is agreed to without a question
+ * @param preprocessing the preprocessing in question; empty if the file was damaged, until a run
+ *     uses it again
+ * @param differences how the preprocessing differed from the owner's schema when the question arose
+ * @param derivedFrom identifies the statistics run from whose histograms the preprocessing was
+ *     derived, if consent to that run covered it
+ * @param recovered whether the answer comes from a damaged or edited file. What the owner had
+ *     agreed to is then unknown, so new preprocessing is no longer accepted automatically
  */
 record Agreement(
     Answer answer,
@@ -30,26 +31,30 @@ record Agreement(
     OPEN,
     /** The owner has declined when asked. That does not revoke any earlier consent. */
     DECLINED,
-    /** The owner has revoked an earlier consent by editing the file, where it writes "no". */
+    /**
+     * The owner has revoked consent by changing the answer in the file to "no". A damaged file also
+     * counts as this.
+     */
     NO,
     YES,
     /**
-     * Agreed without a question: it is the first one that matches the schema that {@code coppice
-     * join} showed, or is derived from agreed statistics.
+     * The preprocessing was accepted automatically. It is the first to match the schema that {@code
+     * coppice join} showed, or is derived from statistics that the owner consented to.
      */
     FIRST,
     /**
-     * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
-     * runs without differential privacy need the owner's consent for that.
+     * The preprocessing was accepted automatically, but only for runs with differential privacy. It
+     * matches the schema, but is not the first to do so, or omits a frequent class or most columns.
      */
     ONLY_WITH_NOISE,
     /**
-     * It was agreed to, but now reads a column that the table has gained or the owner has excluded.
+     * The owner must consent again, because the preprocessing reads a column that has since been
+     * added or excluded.
      */
     OUTDATED,
     /**
-     * The owner has declined an {@link #OUTDATED} one. Unlike with {@link #DECLINED}, runs may have
-     * used it.
+     * The owner has declined an {@link #OUTDATED} preprocessing. Unlike a {@link #DECLINED} one, it
+     * may have been used by earlier runs.
      */
     DISCONTINUED;
 
@@ -74,7 +79,10 @@ record Agreement(
 
   enum Purpose {
     TRAINING,
-    /** The aliases let files of older versions be read. */
+    /**
+     * The run only collects column histograms. The aliases are the names in files of older
+     * versions.
+     */
     @JsonAlias({"exact_statistics", "noisy_statistics"})
     STATISTICS
   }
@@ -104,7 +112,8 @@ record Agreement(
             .map(LayerSpec.Scaling.class::cast)
             .toList();
       } catch (IllegalArgumentException e) {
-        return List.of(); // the agent refuses a network that it cannot compute
+        // the network's layers are unknown or invalid; the agent checks that separately
+        return List.of();
       }
     }
   }
@@ -118,7 +127,10 @@ record Agreement(
     return answer == Answer.NO && !recovered;
   }
 
-  /** Keeps this refusal, but no longer counts it as a withdrawal from all runs. */
+  /**
+   * Returns this entry for an owner who rejoins after a withdrawal. It still refuses this
+   * preprocessing, but no longer blocks all other runs.
+   */
   Agreement afterRenewal() {
     return new Agreement(answer, preprocessing, differences, derivedFrom, true);
   }

@@ -16,14 +16,15 @@ import java.util.stream.Stream;
  * expose an individual (a differencing attack).
  */
 /*
- * Comparing with the last cohort is not enough. If 49 people stay out with one who was removed,
- * they could return with a single new one. That differs from the first cohort by two.
+ * Comparing only with the latest cohort is not enough. Suppose the minimum is 50. One person is
+ * deleted, so 49 others are held back too. Later those 49 return with one new person. Each step
+ * changes 50 people, but the first and the third cohort differ by only two.
  */
 public final class CohortHistory {
 
   private final int least;
 
-  /** The number of each sample, by hash. */
+  /** Maps each sample's hash to its number, which is its bit index in a cohort. */
   private final Map<String, Integer> numbers = new LinkedHashMap<>();
 
   /** The hash of each sample's person, by the sample's number. */
@@ -33,8 +34,10 @@ public final class CohortHistory {
   private final List<BitSet> used = new ArrayList<>();
 
   /**
-   * @param least people by whom two cohorts must differ
-   * @param lines from {@link #lines}
+   * Restores a stored history.
+   *
+   * @param least the minimum number of people by which two unequal cohorts must differ
+   * @param lines the output of {@link #lines}; empty for a new history
    * @throws IndexOutOfBoundsException if a line is damaged
    */
   public CohortHistory(int least, Stream<String> lines) {
@@ -43,16 +46,17 @@ public final class CohortHistory {
   }
 
   /**
-   * The part of the wanted samples that a run may use.
+   * Returns the subset of the wanted samples that a run may use.
    *
-   * @param random chooses who stays out; nobody else may be able to guess it
+   * @param random picks the people to hold back; it must be unpredictable to an attacker
    */
   public BitSet choose(BitSet wanted, Random random) {
     BitSet chosen = (BitSet) wanted.clone();
     if (isAllowed(chosen)) {
       return chosen;
     }
-    // Prefer a similar earlier cohort whose samples all still exist. New samples then wait.
+    // Prefer to reuse a similar earlier cohort whose samples all still exist. New samples are then
+    // held back until there are enough of them.
     for (BitSet earlier : used.reversed()) {
       if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * least)) {
         return (BitSet) earlier.clone();
@@ -68,12 +72,15 @@ public final class CohortHistory {
     return chosen;
   }
 
-  /** Notes a cohort before it is used. Returns whether it is new; then store {@link #lines}. */
+  /**
+   * Records a cohort before a run uses it. Returns true if it is new, in which case the caller must
+   * store {@link #lines}.
+   */
   public boolean add(BitSet cohort) {
     return !used.contains(cohort) && used.add((BitSet) cohort.clone());
   }
 
-  /** The position of a cohort among the used ones. All new cohorts share the next position. */
+  /** Returns a cohort's index in the history, or the next free index if it is new. */
   int numberOf(BitSet cohort) {
     return used.contains(cohort) ? used.indexOf(cohort) : used.size();
   }
@@ -86,7 +93,10 @@ public final class CohortHistory {
     return used.stream().anyMatch(cohort -> cohort.get(sample));
   }
 
-  /** For each sample: its hash, that of its person, and a bit for each cohort. */
+  /**
+   * Serialises the history. Each line has a sample's hash, its person's hash, and a membership bit
+   * per cohort.
+   */
   public Stream<String> lines() {
     return numbers.keySet().stream().map(this::line);
   }
@@ -101,7 +111,10 @@ public final class CohortHistory {
     }
   }
 
-  /** The bit that stands for a sample in cohorts. Hashes contain no space. */
+  /**
+   * Returns a sample's bit index in cohorts, and assigns one if the sample is new. Both arguments
+   * are hashes without spaces.
+   */
   public int number(String sample, String person) {
     if (numbers.putIfAbsent(sample, persons.size()) == null) {
       persons.add(person);

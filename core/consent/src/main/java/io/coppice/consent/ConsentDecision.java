@@ -7,7 +7,10 @@ import io.coppice.schemas.Partner;
 import java.util.Optional;
 import java.util.Set;
 
-/** Whether a partner takes a step in a run: the result of {@link ConsentRules#decide}. */
+/**
+ * Whether an organisation ("partner") may take a step in a run, such as joining or sending an
+ * update. It is the result of {@link ConsentRules#decide}.
+ */
 public sealed interface ConsentDecision {
 
   /** The state after the decision. The caller stores it before it acts. */
@@ -17,14 +20,16 @@ public sealed interface ConsentDecision {
   record Join(ConsentState state) implements ConsentDecision {}
 
   /**
-   * The partner stays out until its owner agrees. The owner may have said no before.
+   * The partner does not take part until its data owner consents. The owner may have declined
+   * before.
    *
-   * @param partners whom the question is about; empty for other subjects
+   * @param partners the partners that the owner is asked to accept; empty unless the subject is
+   *     {@code PARTNERS} or {@code KEEPERS}
    */
   record Ask(ConsentState state, Objection why, Subject subject, Set<Partner> partners)
       implements ConsentDecision {}
 
-  /** The partner stays out, and there is no question to ask. */
+  /** The partner does not take part, and its owner is not asked. */
   record Refuse(ConsentState state, Objection why) implements ConsentDecision {}
 
   /** What an owner is asked about. */
@@ -35,17 +40,17 @@ public sealed interface ConsentDecision {
     /** Weights, network and scaling of a run with differential privacy. */
     NETWORK,
 
-    /** Histograms, and the one training without differential privacy that follows them. */
+    /** Collecting column histograms, and then training once without differential privacy. */
     HISTOGRAMS,
     /** The run itself: see {@link RunConsent}. */
     RUN
   }
 
   /**
-   * Why a partner stays out.
+   * Why a partner does not take part.
    *
-   * @param reason for the operator
-   * @param sentence for the owner
+   * @param reason the code that is sent to the operator, who started the run
+   * @param sentence the full explanation, which is shown to the data owner
    */
   record Objection(AbsenceReason reason, String sentence) {}
 
@@ -59,7 +64,9 @@ public sealed interface ConsentDecision {
   }
 
   /**
-   * @throws RefusedException unless the partner takes part
+   * Returns normally only if the partner takes part.
+   *
+   * @throws RefusedException if there is an objection
    */
   default void enforce() {
     Failures.throwIf(objection(), why -> new RefusedException(why.reason, "%s", why.sentence));

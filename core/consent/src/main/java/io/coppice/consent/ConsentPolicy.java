@@ -37,8 +37,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies {@link ConsentRules} for one owner: gathers the facts from the log, decides, and stores
- * the new state. An agent and a keeper may share it. Thread-safe.
+ * Applies {@link ConsentRules} for one data owner: gathers the facts from the Kafka log, decides,
+ * and stores the new state. Thread-safe, so that the owner's agent (which trains) and keeper (which
+ * helps to unmask the sums of secure aggregation) can share it.
  */
 public final class ConsentPolicy {
 
@@ -62,15 +63,18 @@ public final class ConsentPolicy {
     this.say = say;
   }
 
-  /** For an owner who answers questions, and takes part in runs with secure aggregation only. */
+  /**
+   * Creates a policy that asks the owner interactively, and allows only runs with secure
+   * aggregation.
+   */
   public ConsentPolicy(PartnerHome home) {
     this(home, false, _ -> {});
   }
 
   /**
-   * For an owner who answers questions.
+   * Creates a policy that asks the owner interactively.
    *
-   * @param say is told what was agreed to without a question
+   * @param say receives notes for the owner, such as what was accepted automatically
    */
   public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Notifier say) {
     this(
@@ -81,16 +85,17 @@ public final class ConsentPolicy {
         say);
   }
 
-  /** For a service whose consent is fixed by options, and which stores nothing. */
+  /** Creates a policy for an unattended service, which has fixed terms and stores nothing. */
   public static ConsentPolicy of(Terms terms) {
     return of(terms, Optional.empty(), Optional.empty());
   }
 
   /**
-   * For a service whose consent is fixed by options.
+   * Creates a policy for an unattended service, which has fixed terms.
    *
-   * @param home stores digests to detect a rolled-back log, and the partners' earlier keys
-   * @param budget the file that counts runs with differential privacy
+   * @param home the directory for the other partners' keys, and for the digests that reveal a
+   *     rolled-back log
+   * @param budget the file that records the spent privacy budget
    */
   public static ConsentPolicy of(Terms terms, Optional<PartnerHome> home, Optional<Path> budget) {
     if (terms.peers() instanceof Terms.Listed listed) {
@@ -144,7 +149,7 @@ public final class ConsentPolicy {
   }
 
   /**
-   * Decides about a step, and returns when the new state is on the disk.
+   * Decides whether a step of a run is allowed, and stores the new state before it returns.
    *
    * @throws RefusedException if the step needs the budget, and its file is damaged
    * @throws UserError if the disk fails; a retry may succeed
@@ -177,7 +182,10 @@ public final class ConsentPolicy {
         });
   }
 
-  /** Decides about a run's partners and definition. That may take an audit of an earlier run. */
+  /**
+   * Decides whether a run's partners and settings are acceptable. This can be slow, because it may
+   * audit the earlier run that supplies the initial weights.
+   */
   public ConsentDecision decideStart(EventLog log, TrainingPlan run) throws InterruptedException {
     return decide(run, start(log, run));
   }
@@ -185,8 +193,9 @@ public final class ConsentPolicy {
   /**
    * Decides whether an agent joins with data of this schema, and reserves the run's privacy budget.
    *
-   * @param hasNewPeople see {@link PartnerData#hasNewPeople}; called only if it matters
-   * @param cohort see {@link PartnerData#cohort}; called only if it matters
+   * @param hasNewPeople lazily computes {@link PartnerData#hasNewPeople}
+   * @param cohort lazily identifies the set of samples that the run would use; see {@link
+   *     PartnerData#cohort}
    */
   public ConsentDecision decideData(
       EventLog log,
@@ -212,7 +221,8 @@ public final class ConsentPolicy {
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       boolean isDerived = statistics.filter(source -> after.follows(run, source)).isPresent();
-      // Differential privacy allows these differences, so only report them.
+      // With differential privacy, minor differences from the owner's schema need no consent, so
+      // they are only reported.
       if (!isDerived && !run.countsRawValues()) {
         schema.get().differences(run.dataSpec(), true).stream()
             .map(SchemaDifference::sentence)
@@ -266,7 +276,8 @@ public final class ConsentPolicy {
   }
 
   /**
-   * What the operator needs to choose an epsilon. The owner must be one who answers questions.
+   * Returns the owner's privacy requirements and spent budget, from which the run's operator
+   * chooses an epsilon. The policy must have a {@link PartnerHome}.
    *
    * @param open ids of the runs that still need the budget that they have reserved
    * @param isPerPerson whether the data have identifiers that are stable across exports
@@ -294,7 +305,7 @@ public final class ConsentPolicy {
     home().orElseThrow().endWithdrawal();
   }
 
-  /** Stores an answer about partners, or a departure. */
+  /** Stores the owner's decision about a set of partners, or the fact that they have left. */
   public void remember(PartnerSets.Word word, Set<Partner> partners) {
     change(state -> state.with(state.sets().with(word, partners)));
   }
@@ -305,8 +316,8 @@ public final class ConsentPolicy {
   }
 
   /**
-   * Stores the answer about a run. Without differential privacy, a yes also covers its
-   * preprocessing.
+   * Stores the owner's answer about a run. Consent to training without differential privacy also
+   * covers the run's preprocessing.
    */
   public void rememberRun(TrainingPlan run, boolean agrees) {
     change(
@@ -320,7 +331,7 @@ public final class ConsentPolicy {
         });
   }
 
-  /** Retires the keys that the relay no longer lists. */
+  /** Marks partners' keys as withdrawn if the relay, the gateway to Kafka, no longer lists them. */
   void noteDepartures(RelayTransport relay, EventLog log) {
     // Read the state before the relay's list. Otherwise a partner accepted in between would seem to
     // have left.
@@ -431,7 +442,8 @@ public final class ConsentPolicy {
       return Optional.empty();
     }
     for (TrainingPlan earlier : TrainingPlans.all(log).reversed()) {
-      // With other partners or keepers, the operator could have invented all sums.
+      // Trust the histograms only if they had the same partners and this owner's keeper. Otherwise
+      // the operator could have forged them.
       if (earlier.precedes(run.id())
           && earlier.partners().equals(run.partners())
           && !state.terms().reliesOnOthers(earlier)
@@ -452,7 +464,7 @@ public final class ConsentPolicy {
           .map(PreprocessingConsent::essence)
           .anyMatch(PreprocessingConsent.essence(run.dataSpec())::equals);
     } catch (UserError | DataFormatException e) {
-      return false; // so the owner decides
+      return false; // the statistics cannot be verified, so the owner is asked
     }
   }
 }

@@ -26,13 +26,17 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Decides whether a partner takes part in a run. It reads no terminal, file, log or clock; {@link
+ * Decides whether an organisation ("partner") takes part in a run. It does no I/O; {@link
  * ConsentPolicy} gathers the facts, and stores the result.
+ *
+ * <p>The <em>owner</em> consents for the partner. The <em>operator</em> defines runs, and is not
+ * trusted. A <em>keeper</em> is a partner's service that helps to unmask the sums of secure
+ * aggregation.
  */
 /*
- * Each rule returns empty if it has no objection. Their order matters, because the operator learns
- * the reason of the first objection: no rule looks at the data before partners and definition have
- * passed, and a run that waits for its owner reserves no budget.
+ * Each rule returns empty if it has no objection. The operator learns the reason for the first
+ * objection, so rules that look at the data come after those on partners and settings. Privacy
+ * budget is reserved last, so that a run that waits for consent holds none.
  */
 public final class ConsentRules {
 
@@ -86,7 +90,7 @@ public final class ConsentRules {
   }
 
   /**
-   * Whether the owner had agreed to a run. A partner who has left since then changes nothing.
+   * Whether the owner had consented to a run, even if one of its partners has left since.
    *
    * @param runsPreprocess false if the owner's own code turns its data into inputs
    */
@@ -166,8 +170,9 @@ public final class ConsentRules {
   }
 
   /**
-   * Sums with and without a partner allow a differencing attack, so owners agree to whole sets.
-   * With differential privacy, it is enough that they know every key.
+   * Checks that the owner has accepted exactly this set of partners, because subtracting sums with
+   * and without a partner would expose its update. With differential privacy, it is enough that the
+   * owner has verified every partner's key.
    */
   private Optional<ConsentDecision> partners() {
     Set<Partner> all = run.partners();
@@ -198,7 +203,8 @@ public final class ConsentRules {
       return Optional.empty();
     }
     Set<Partner> keepers = PartnerSets.keepers(run);
-    // Only a keeper could refuse a sum that lacks a partner.
+    // Without its own keeper, this partner cannot block a sum over fewer partners than it agreed
+    // to.
     return refuseIf(
             !run.hasDifferentialPrivacy() && !run.needsAllPartners(),
             AbsenceReason.CONSENT,
@@ -207,7 +213,10 @@ public final class ConsentRules {
         .or(() -> agreement(Subject.KEEPERS, keepers, sets.toKeepers(keepers)));
   }
 
-  /** A partner without a keeper cannot halt a run, so its agent checks before each update. */
+  /**
+   * Repeats the checks of keys, rollbacks and keepers before each update, if this partner has no
+   * keeper that could halt the run.
+   */
   private Optional<ConsentDecision> unkept() {
     return terms.reliesOnOthers(run) ? memory().or(this::keepers) : Optional.empty();
   }
@@ -271,7 +280,10 @@ public final class ConsentRules {
         .or(this::samplesPerRound);
   }
 
-  /** Whether the decision depends on {@link RunFacts.Start}, which takes a whole audit to find. */
+  /**
+   * Whether the caller must verify that the initial weights come from an earlier run. That takes a
+   * full audit of that run, so it is skipped if the decision does not depend on it.
+   */
   static boolean needsLink(TrainingPlan run, ConsentState state) {
     ConsentRules rules = new ConsentRules(run, state);
     return run.isPrivate()
@@ -317,8 +329,8 @@ public final class ConsentRules {
   }
 
   /**
-   * Refuses initial weights from an untrusted operator. For a new model, an interactive owner is
-   * asked later instead, together with the run's settings.
+   * Refuses initial weights from an untrusted operator, because crafted weights can expose samples.
+   * For a new model, an interactive owner is asked later instead, together with the run's settings.
    */
   private Optional<ConsentDecision> foreignWeights() {
     boolean isTrusted =
@@ -370,7 +382,10 @@ public final class ConsentRules {
         run.id());
   }
 
-  /** Notes all that is new about a run at once, so that one question can cover it. */
+  /**
+   * Checks a run's settings and preprocessing for an interactive owner. Open questions about both
+   * are recorded together, so that one prompt can cover them.
+   */
   private Optional<ConsentDecision> askedUse(RunFacts.Data data) {
     RunConsent before = state.runs();
     if (run.isPrivate() && !run.hasDifferentialPrivacy()) {
@@ -378,7 +393,9 @@ public final class ConsentRules {
     }
     boolean isWaiting = !run.hasDifferentialPrivacy() && answeredRun().isPresent();
     RunConsent after = state.runs();
-    state = state.with(before); // a run that cannot start uses up no consent
+    // Do not record the run yet. If its preprocessing is refused, it must not count as the one
+    // training from scratch that needs no question.
+    state = state.with(before);
     Optional<ConsentDecision> unfit =
         data.schema().flatMap(schema -> preprocessing(schema, data.statistics()));
     if (unfit.isPresent() && !isWaiting) {
@@ -524,10 +541,10 @@ public final class ConsentRules {
   }
 
   /**
-   * Decides about the noisy histograms that prepare a training without differential privacy. An
-   * owner who requires differential privacy is asked for an exception, and its privacy budget is
-   * charged. For other owners they cost no budget, but repeating them on the same samples needs
-   * consent.
+   * Decides about the noisy histograms that prepare a run without differential privacy. An owner
+   * who requires differential privacy is asked for an exception, and the privacy budget is charged.
+   * For other owners they are normally free, but repeating them on the same samples needs consent,
+   * because the noise could be averaged away.
    */
   private Optional<ConsentDecision> histograms(RunFacts.Data data) {
     PrivacyBudget budget = state.budget().releasing(data.endedRuns()::contains);
@@ -596,7 +613,8 @@ public final class ConsentRules {
     boolean isPerPerson = data.schema().filter(ExpectedSchema::hasIdentifier).isPresent();
     PrivacyBudget changed = state.budget().reserve(run, data.endedRuns(), isPerPerson);
     double needed = changed.needed(run);
-    if (!changed.hasSpent(run)) { // one question should cover statistics and their training
+    // Include the training that follows a statistics run, so that the owner is asked only once.
+    if (!changed.hasSpent(run)) {
       needed += run.algorithm().muSquaredOfTraining(run);
     }
     if (isAffordable(needed)) {
@@ -614,8 +632,9 @@ public final class ConsentRules {
   }
 
   /**
-   * Charges a round to the privacy budget. Per-person budgets were checked against the run's
-   * reserved cost. If it now costs more, all runs are counted against every person.
+   * Charges a round to the privacy budget. Per-person budgets were checked only for the cost that
+   * the run reserved. If it exceeds that cost, the check assumes the worst case: one person was in
+   * every run.
    */
   private Optional<ConsentDecision> spend(int round, Map<String, KeeperKeys> keepers) {
     if (!run.hasDifferentialPrivacy()) {

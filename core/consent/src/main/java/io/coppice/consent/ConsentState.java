@@ -6,9 +6,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A partner's answers, its records of earlier runs, and its spent privacy budget. Immutable.
+ * A data owner's consent decisions, records of earlier runs, and spent privacy budget. Immutable.
  *
- * @param lostRuns ids of runs of which the partner has seen more than the log has now
+ * @param lostRuns the ids of runs whose records have disappeared from the Kafka log; see {@link
+ *     RollbackDetector}
  * @param isWithdrawn whether the owner has taken back its consent, so that no run may read its data
  */
 public record ConsentState(
@@ -20,7 +21,7 @@ public record ConsentState(
     PrivacyBudget budget,
     boolean isWithdrawn) {
 
-  /** The state of a new partner. */
+  /** Returns the initial state, with no decisions and an unused budget. */
   static ConsentState of(Terms terms) {
     return new ConsentState(
         terms,
@@ -52,7 +53,10 @@ public record ConsentState(
     return new ConsentState(terms, sets, lostRuns, preprocessing, runs, budget, changed);
   }
 
-  /** Whether the owner has this key from the partner itself, not only from the operator. */
+  /**
+   * Whether the owner has verified another organisation's public key, or listed it in the options.
+   * A key that only appears in a run's definition could be forged.
+   */
   public boolean knows(Partner partner) {
     return sets.knows(partner)
         || (terms.peers() instanceof Terms.Listed listed && listed.partners().contains(partner));

@@ -32,11 +32,11 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Keeps a {@link ConsentState} in files. They are read each time, because a terminal may answer for
- * a running service.
+ * Stores a {@link ConsentState} in files. They are read on every access, because the data owner may
+ * answer from another process while the service runs.
  *
- * @param home empty if nothing is remembered
- * @param budgetFile empty if no privacy budget is tracked
+ * @param home the directory for the owner's answers; empty if none are stored
+ * @param budgetFile the file for the spent privacy budget; empty if it is not tracked
  */
 record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
 
@@ -105,7 +105,10 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     return new PreprocessingConsent(entries).withRefusalsOfOtherFormats();
   }
 
-  /** A damaged answer counts as no, so the owner is asked again. */
+  /**
+   * Reads the answer about one preprocessing. A damaged file counts as a refusal, so that the owner
+   * is asked again.
+   */
   private static Agreement agreement(PartnerHome home, String name) {
     try {
       return parse(String.join("\n", home.lines(PreprocessingConsent.DIRECTORY + "/" + name)));
@@ -124,6 +127,8 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   }
 
   /**
+   * Reads the spent and reserved privacy budget.
+   *
    * @throws RefusedException if the file is damaged
    * @throws UserError if it cannot be read
    */
@@ -132,9 +137,10 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   }
 
   /**
-   * Changes the budgets of single people. Call it {@link #exclusively}.
+   * Reads, changes and stores the per-person privacy budgets. Call it inside {@link #exclusively}.
    *
-   * @param identifier its column. Each has a file of its own, because it names people differently
+   * @param identifier the name of the column that identifies people. Each such column has its own
+   *     file, because ids from different columns cannot be matched
    * @throws RefusedException if the file is damaged
    * @throws UserError if it cannot be read or written
    */
@@ -174,7 +180,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     }
   }
 
-  /** Stores what has changed, and returns when it is on the disk. Call it {@link #exclusively}. */
+  /** Writes the changed parts of the state to disk. Call it inside {@link #exclusively}. */
   void write(ConsentState before, ConsentState after) {
     home.ifPresent(folder -> writeAnswers(folder, before, after));
     if (budgetFile.isPresent() && !after.budget().equals(before.budget())) {
@@ -185,7 +191,8 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   private static void writeAnswers(PartnerHome home, ConsentState before, ConsentState after) {
     if (!after.sets().equals(before.sets())) {
       home.writeJson(SETS, after.sets());
-      if (after.terms().peers() instanceof Terms.Asked) { // other owners write this list themselves
+      // Owners of unattended services maintain their list of partners by hand.
+      if (after.terms().peers() instanceof Terms.Asked) {
         home.write(
             "partners.txt",
             "Partners whose keys were compared by phone.",
@@ -204,9 +211,9 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     }
   }
 
-  /** Keeps other threads and processes from changing the state meanwhile. */
+  /** Runs an action under a lock, so that other threads and processes cannot change the state. */
   <T> T exclusively(Supplier<T> action) {
-    synchronized (ConsentStore.class) { // a file lock belongs to the whole process
+    synchronized (ConsentStore.class) { // a file lock excludes other processes, but not threads
       if (budgetFile.isEmpty()) {
         return action.get();
       }
@@ -221,7 +228,10 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     }
   }
 
-  /** Not a refusal, so that the agent retries, and resumes when the disk works again. */
+  /**
+   * Wraps an I/O error. It is not a {@link RefusedException}, so that the agent retries until the
+   * disk works again.
+   */
   private UserError diskFault(IOException cause) {
     return UserError.failed(
         cause,

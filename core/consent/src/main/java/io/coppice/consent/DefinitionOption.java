@@ -8,7 +8,8 @@ import java.util.Optional;
 import picocli.CommandLine.Option;
 
 /**
- * The option {@code --definition}, which restricts an agent or keeper to the run with one digest.
+ * The option {@code --definition}, with which a data owner allows exactly one run. Its value is the
+ * digest (hash) of that run's settings, as {@code coppice run show} prints it.
  */
 public final class DefinitionOption {
 
@@ -16,9 +17,9 @@ public final class DefinitionOption {
   private String definition;
 
   /**
-   * The first digits of the allowed run's digest; empty if the owner has named none.
+   * Returns the prefix of the allowed run's digest; empty if the option is not set.
    *
-   * @throws UserError if this is not a digest
+   * @throws UserError if the value is not 16 to 64 hexadecimal digits
    */
   public Optional<String> read() {
     return Optional.ofNullable(definition)

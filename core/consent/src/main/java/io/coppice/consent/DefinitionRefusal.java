@@ -7,8 +7,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the operator that an agent or keeper refuses a definition. The aggregator has accepted it,
- * so the run would otherwise wait without a reason.
+ * Reports that a participant finds a run's settings invalid, although the aggregator has accepted
+ * them. Without this report, the run would wait and its operator would not know why.
  */
 public final class DefinitionRefusal extends RestartingWorker.Work {
 
@@ -17,7 +17,10 @@ public final class DefinitionRefusal extends RestartingWorker.Work {
   private final RunMember member;
 
   /**
-   * @param member in a run that has a {@link TrainingPlans#fault}
+   * Creates the task that sends the report.
+   *
+   * @param member the participant that refuses; {@link TrainingPlans#fault} must have found a fault
+   *     in its run
    */
   public DefinitionRefusal(RunMember member) {
     this.member = member;

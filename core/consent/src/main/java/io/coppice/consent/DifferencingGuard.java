@@ -34,13 +34,14 @@ import java.util.stream.Stream;
 
 /**
  * Prevents differencing attacks on runs without differential privacy. It holds back samples, so
- * that subtracting two runs' aggregates exposes no individual. It keeps a {@link CohortHistory} of
- * keyed hashes in the partner's directory.
+ * that subtracting two runs' aggregates exposes no individual. The set of samples that each run
+ * used (its "cohort") is stored locally as keyed hashes, in a {@link CohortHistory}.
  */
 /*
- * The main history hashes the cells before any mapping in data.yaml. Otherwise a new mapping would
- * make all rows look new, and one added person would go unnoticed. But mapping a rare category
- * changes only a few rows, so a second history hashes the mapped cells.
+ * The owner can rename categories with a mapping in data.yaml. The main history hashes the raw
+ * cells, because a new mapping would otherwise make all rows look new and hide that only one person
+ * was added. But renaming a rare category changes only a few rows, which could expose them. A
+ * second history therefore hashes the mapped cells.
  */
 public final class DifferencingGuard {
 
@@ -81,12 +82,17 @@ public final class DifferencingGuard {
 
   private final Dataset data;
 
-  /** The numbers of the data's samples, by position; -1 for others. Null until needed. */
+  /**
+   * Maps each sample's position in the data to its number in the history, or to -1 if this guard
+   * does not track it. It is computed lazily.
+   */
   private int[] present;
 
   /**
-   * @param data before preprocessing
-   * @throws DataFormatException if their rows cannot be compared with those that were used
+   * Creates the guard that applies to all runs, whichever columns and classes they use.
+   *
+   * @param data the samples before preprocessing
+   * @throws DataFormatException if the rows cannot be compared with those of earlier runs
    */
   public DifferencingGuard(PartnerHome home, Dataset data) {
     this(home, data, MIN, ALL, () -> titles(data));
@@ -176,7 +182,7 @@ public final class DifferencingGuard {
     }
   }
 
-  /** The number of a sample in the history; -1 if this history is not about it. */
+  /** Returns a sample's number in the history, or -1 if this guard does not track it. */
   private int number(int position) {
     if (present == null) {
       checkMemory();
@@ -186,8 +192,8 @@ public final class DifferencingGuard {
   }
 
   /**
-   * A history for each class of images. Sums by class are exact, so they would show the only new
-   * image of a class, however many the other classes have got.
+   * Returns a guard for each class, for algorithms that publish per-class sums. Such a sum would
+   * expose the only new image of a class, however many images the other classes have gained.
    */
   static List<DifferencingGuard> byClass(PartnerHome home, Dataset labelled) {
     List<DifferencingGuard> guards = new ArrayList<>();
@@ -201,24 +207,27 @@ public final class DifferencingGuard {
   }
 
   /**
-   * The history of the rows that train while others are held out. Like the next two, it ignores a
-   * run's columns.
+   * Returns the guard for the training side of a train/validation split.
    *
-   * @param side only these rows count as copies of each other, or one erasure would renumber many
+   * @param side the training rows. Duplicate rows are numbered only within this side, because
+   *     deleting one row could otherwise change the hashes of many
    */
   static DifferencingGuard ofTraining(PartnerHome home, Dataset data, Dataset side) {
     return new DifferencingGuard(home, side, MIN, TRAINING, () -> titles(data));
   }
 
   /**
-   * The history of the held-out rows. They need their own, because only about five of 50 new people
-   * are held out.
+   * Returns the guard for the held-out validation rows. They need their own, because 50 new people
+   * add only about five to the validation set.
    */
   static DifferencingGuard ofHeldOut(PartnerHome home, Dataset data, Dataset side) {
     return new DifferencingGuard(home, side, MIN, HELD_OUT, () -> titles(data));
   }
 
-  /** The history of the held-out rows that had a class of their run. */
+  /**
+   * Returns the guard for the held-out rows that runs actually score, which excludes rows of
+   * classes that a run does not know.
+   */
   static DifferencingGuard ofValidated(PartnerHome home, Dataset data, Dataset side) {
     return new DifferencingGuard(home, side, MIN, VALIDATED, () -> titles(data));
   }
@@ -263,14 +272,20 @@ public final class DifferencingGuard {
     return HexFormat.of().toHexDigits(ContentDigest.ofValues("Sample", values).getLong());
   }
 
-  /** The samples that a run has used before, or the others. */
+  /**
+   * Returns the samples that earlier runs have used if {@code before} is true, and the unused ones
+   * otherwise.
+   */
   public Dataset used(Dataset data, boolean before) {
     return history.isEmpty() && !before
         ? data
         : part(data, sample -> history.wasUsed(sample) == before);
   }
 
-  /** The number of the cohort that a run would use of these samples. Nothing is remembered. */
+  /**
+   * Returns the history's index for the cohort that would be chosen from these samples, without
+   * recording it.
+   */
   int cohortNumber(Dataset wanted) {
     return history.isEmpty() ? 0 : history.numberOf(numbers(choose(wanted)));
   }
@@ -295,9 +310,9 @@ public final class DifferencingGuard {
   }
 
   /**
-   * The samples that may be used.
+   * Returns the samples that a run may use without enabling a differencing attack.
    *
-   * @param wanted the part of the data that a run can use
+   * @param wanted the samples that the run would use if none were held back
    */
   Dataset choose(Dataset wanted) {
     Dataset allowed = history.isEmpty() ? wanted : allowed(wanted);

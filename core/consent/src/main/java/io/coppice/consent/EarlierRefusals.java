@@ -13,14 +13,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads an owner's refusals from the text files of older versions, because refusals must survive
- * every change of format. Consent is not migrated, but asked for again.
+ * Reads a data owner's refusals from the text files of older Coppice versions, so that an upgrade
+ * never loses one. Consent is not migrated; the owner is asked again.
  */
 final class EarlierRefusals {
 
   private EarlierRefusals() {}
 
-  /** Unless the owner has waived differential privacy, runs still need it. */
+  /**
+   * Reads whether the owner required differential privacy. An old waiver is ignored, because it is
+   * a form of consent.
+   */
   static Optional<Need> noise(PartnerHome home) {
     return home.lines("noise").stream()
         .map(String::strip)
@@ -30,8 +33,8 @@ final class EarlierRefusals {
   }
 
   /**
-   * Reads the answers about partners. Earlier consent expires, but stays listed to show which keys
-   * it replaced.
+   * Reads the decisions on which organisations to train with. Old consent is marked as expired
+   * instead of dropped, because it records which public keys were replaced.
    */
   static PartnerSets sets(PartnerHome home) {
     PartnerSets sets = new PartnerSets(List.of());

@@ -44,8 +44,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * A partner's file or directory. It is read again when it has changed. While the newest files are
- * unusable, there are no data: earlier ones may hold rows that were erased since.
+ * Supplies training data from a data owner's file or directory, and reloads them when they change.
+ * While the newest files are unusable, new runs get no data, because an older copy may hold rows
+ * that the owner has since erased.
  */
 public final class LocalDataSource implements PartnerData {
 
@@ -62,7 +63,10 @@ public final class LocalDataSource implements PartnerData {
   private static final String ONE_PERSON_PER_ROW =
       "Each row counts as one person, so a person with several rows is protected less. To group them, use a table with a column that identifies people.";
 
-  /** Guards reading the files, and their fingerprints ("stamps"). */
+  /**
+   * The lock for reading the files and updating their {@linkplain #stamp stamps}, the hashes that
+   * reveal changes.
+   */
   private final Object reading = new Object();
 
   private final PartnerHome home;
@@ -71,7 +75,10 @@ public final class LocalDataSource implements PartnerData {
   private final Supplier<AgentData> reader;
   private final Notifier say;
 
-  /** The notes of runs on the newest data. Later runs do not repeat them. */
+  /**
+   * The messages shown to the owner since the data were last read, so that later runs do not repeat
+   * them.
+   */
   private final Set<Diagnostic> told = new HashSet<>();
 
   /**
@@ -82,7 +89,10 @@ public final class LocalDataSource implements PartnerData {
 
   private boolean hasIdentifier;
 
-  /** Both are null while there are no usable data. */
+  /**
+   * The most recently read data. This field and {@link #schema} are null while the files are
+   * unusable.
+   */
   private AgentData newest;
 
   private ExpectedSchema schema;
@@ -101,7 +111,7 @@ public final class LocalDataSource implements PartnerData {
   /** The files' stamp when they were last read without a mistake. */
   private volatile long stampInUse;
 
-  /** The owner's options for the data in use. */
+  /** The contents of the option files, such as data.yaml, with which the current data were read. */
   private volatile List<String> optionsInUse = List.of();
 
   /**
@@ -113,7 +123,7 @@ public final class LocalDataSource implements PartnerData {
   private volatile Instant writtenAt;
 
   /**
-   * For an owner who answers questions: tells what it has read, and how runs may use it.
+   * Reads the data for an interactive owner, and reports what was found and how runs may use it.
    *
    * @throws DataFormatException if the data have mistakes, or too few samples
    */
@@ -123,6 +133,8 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
+   * Reads the data with a custom reader.
+   *
    * @param reader reads the files at the path, now and after each change
    */
   public LocalDataSource(PartnerHome home, Path path, Supplier<AgentData> reader, Notifier say) {
@@ -158,7 +170,10 @@ public final class LocalDataSource implements PartnerData {
     return interval;
   }
 
-  /** All that is at the path, except for the partner's own directory. The caller closes it. */
+  /**
+   * Lists the files under the data path, except those in the {@link PartnerHome}. The caller closes
+   * the stream.
+   */
   @SuppressWarnings("StreamResourceLeak")
   private Stream<Path> files() throws IOException {
     Path own = home.directory().toAbsolutePath().normalize();
@@ -182,7 +197,7 @@ public final class LocalDataSource implements PartnerData {
                   file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
               .sum();
     } catch (IOException | UncheckedIOException e) {
-      return options; // the reader says what is wrong
+      return options; // reading the data will report the error
     }
   }
 
@@ -196,11 +211,14 @@ public final class LocalDataSource implements PartnerData {
               .max()
               .orElse(0));
     } catch (IOException | UncheckedIOException e) {
-      return Instant.EPOCH; // the reader says what is wrong
+      return Instant.EPOCH; // reading the data will report the error
     }
   }
 
-  /** Tells the owner how old the data are, because a dead export job is otherwise invisible. */
+  /**
+   * Returns a message about the age of the data, so that the owner notices if the job that exports
+   * them has stopped.
+   */
   public String aboutAge() {
     Duration age = Duration.between(writtenAt, Instant.now());
     return "Your data are %s old."
@@ -214,10 +232,11 @@ public final class LocalDataSource implements PartnerData {
     Optional<Diagnostic> ifLarge = Datasets.progress(path);
     ifLarge.ifPresent(say);
     Dataset data = new SchemaStore(home).readAsked(path);
-    ifLarge.ifPresent(_ -> System.gc()); // Java would rather grow the heap than free large arrays
+    // Free the parser's large arrays now, because the JVM would otherwise grow the heap.
+    ifLarge.ifPresent(_ -> System.gc());
     Dataset usable = labelled(data);
-    // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
-    // 50.
+    // Enforce the minimum only before the owner has consented. Later, a failure would tell a
+    // differentially private run whether the data have 49 or 50 people.
     if (usable.people() < MIN && !home.hasConsented() && home.limit().isEmpty()) {
       throw new DataFormatException(
           "%s has %d samples of different people; a private run needs at least %d, or the"
@@ -234,7 +253,8 @@ public final class LocalDataSource implements PartnerData {
     Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
-    // The first run that matches this schema will ask no question.
+    // Show the schema now, because the first run that matches it is accepted without asking the
+    // owner.
     if (ConsentStore.preprocessing(home).isFirstOpen()) {
       PreprocessingText.shown(new ExpectedSchema(data)).forEach(say::info);
     }
@@ -285,7 +305,8 @@ public final class LocalDataSource implements PartnerData {
     synchronized (reading) {
       long now = stamp();
       if (now == stampRead && isUnsaved()) {
-        readAgain(now); // retries storing the inferred schema, which later exports need
+        // try again to store the schema, which is needed to read later versions of the data
+        readAgain(now);
         return false;
       }
       if (now == stampRead && !isOutage) {
@@ -299,8 +320,8 @@ public final class LocalDataSource implements PartnerData {
   /**
    * Stops using the files until they change, because their source may have erased rows.
    *
-   * @param why for the owner
-   * @return whether runs may still have such rows
+   * @param why the explanation that is shown to the owner
+   * @return whether active runs may still hold erased rows; false if an erasure was already known
    */
   public boolean discard(String why) {
     synchronized (reading) {
@@ -313,7 +334,10 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  /** Frees the data after a withdrawal. The next refresh reads them again. */
+  /**
+   * Drops the data from memory after the owner has withdrawn consent. The next refresh reads them
+   * again.
+   */
   public void forget() {
     synchronized (reading) {
       stampRead = NO_STAMP;
@@ -372,7 +396,10 @@ public final class LocalDataSource implements PartnerData {
     schema = null;
   }
 
-  /** Whether 'coppice data pull' may have erased all rows, or deleted a file with erased ones. */
+  /**
+   * Whether the path is an empty or missing JSON Lines file. {@code coppice data pull} can leave
+   * its snapshot in that state after rows were erased at the source.
+   */
   private boolean isEmptiedSnapshot() {
     if (!path.toString().matches("(?i).*\\.(jsonl|ndjson)")) {
       return false;
@@ -384,7 +411,10 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  /** Whether the same files may be readable later. Parsers throw subclasses of IOException. */
+  /**
+   * Whether a read failure may be transient. Most subclasses of {@link IOException} do not count,
+   * because parsers throw them for malformed content.
+   */
   private static boolean isOutage(Throwable failure) {
     return failure instanceof UserError
         || failure.getCause() instanceof FileSystemException
@@ -413,7 +443,10 @@ public final class LocalDataSource implements PartnerData {
     told.clear();
   }
 
-  /** Changes whenever other files were read, and stays the same over a restart. */
+  /**
+   * Returns a fingerprint of the files that were last read successfully. It is stable across
+   * restarts.
+   */
   public long version() {
     return stampInUse;
   }
@@ -450,15 +483,20 @@ public final class LocalDataSource implements PartnerData {
     return newest.train();
   }
 
-  /** How the {@link #newest} data are read. It fails in the same way. */
+  /**
+   * Returns the schema of the {@link #newest} data.
+   *
+   * @throws DataFormatException while the data are unusable
+   */
   public synchronized ExpectedSchema schema() {
     checkRead();
     return schema;
   }
 
   /**
-   * Whether each person has a privacy budget of their own. The operator learns this, so a bad
-   * export changes nothing.
+   * Whether the data have an identifier column, so that each person has their own privacy budget.
+   * It keeps its value while the files are unusable, because it is reported to the operator of the
+   * runs.
    */
   public synchronized boolean hasIdentifier() {
     return hasIdentifier;
@@ -488,14 +526,14 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
-   * The newest data for a run. With differential privacy, no samples are held back against
-   * differencing. Otherwise the fiftieth new person would admit 49 others, which is more than the
-   * noise hides.
+   * Returns the newest data for a run. Runs with differential privacy skip the {@link
+   * DifferencingGuard}. Otherwise one new person could release 49 held-back people, which would
+   * exceed the sensitivity that the noise is calibrated for.
    */
   @Override
   public synchronized AgentData samplesFor(TrainingPlan run) {
     checkRead();
-    if (!hasNewestOptions()) { // they may hide a column
+    if (!hasNewestOptions()) { // the new options may exclude a column that is still loaded
       throw new DataFormatException(
           "The options for %s have changed, but are not applied yet; 'coppice data check' shows any mistake.",
           path);
@@ -623,7 +661,7 @@ public final class LocalDataSource implements PartnerData {
     }
     tellWaiting("Run " + run.id(), chosen, fitted, say);
     if (mayTrain(run, data, chosen)) {
-      all.remember(cohort); // only if the agent will really train on them
+      all.remember(cohort); // record the samples only if the agent will train on them
       ofTraining.ifPresent(guard -> guard.remember(training));
       ofRun.forEach(guard -> guard.remember(chosen));
     }
@@ -646,13 +684,16 @@ public final class LocalDataSource implements PartnerData {
         && DisclosureLimits.scalingFault(used, run.definition()).isEmpty();
   }
 
-  /** The notes on data in a run that the owner has not read yet. */
+  /** Returns the notes that a run's preprocessing has added to those from reading the files. */
   private static Stream<Diagnostic> news(Dataset read, Dataset used) {
     return used.notes().stream()
         .filter(note -> !read.notes().contains(note) && !SchemaSkew.isSummary(note));
   }
 
-  /** Names the run in each note, and drops the notes that the owner has read. */
+  /**
+   * Returns a notifier that adds the run's id to each message, and skips messages that were already
+   * shown.
+   */
   private Notifier about(TrainingPlan run) {
     return note -> {
       if (told.add(note)) {

@@ -43,7 +43,11 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** What a partner keeps on its own machine: its key, whom it knows, and what it has agreed to. */
+/**
+ * The local state directory of a participating organisation ("partner"). It holds the partner's
+ * private key, the other partners' public keys, and the data owner's consent to the runs that the
+ * federation's operator starts.
+ */
 public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   public static final String PROPERTIES = "relay.properties";
@@ -57,17 +61,20 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public static final String NEWS = "news.txt";
 
   /**
-   * The file with the rows pulled from a Kafka topic. Rows from a changed source go to the trial
-   * file first.
+   * The file with the rows pulled from a Kafka topic. Rows from a changed source go to {@link
+   * #TRIAL_SNAPSHOT} first.
    */
   public static final String SNAPSHOT = "snapshot/rows.jsonl";
 
   public static final String TRIAL_SNAPSHOT = "snapshot/trial.jsonl";
 
-  /** The file with the answer on taking part at all. */
+  /** The file with the owner's general consent to take part in training. */
   public static final String CONSENT = "consent.json";
 
-  /** Exists while the consent is withdrawn. It is empty, so that it fits on a full disk. */
+  /**
+   * A marker file that exists while consent is withdrawn. It is empty, so that it can be created on
+   * a full disk.
+   */
   private static final String WITHDRAWN = "withdrawn";
 
   /** The file with the answer on whether the operator may supply networks and initial weights. */
@@ -77,14 +84,18 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public static final String ANY_RECIPE = "any-recipe.json";
 
   /**
-   * The file with the confirmation that the rows describe no people. A no means that it is pending.
+   * The file in which the owner confirms that the rows describe no people. It holds false while the
+   * confirmation is pending.
    */
   public static final String NO_PEOPLE = "no-people.json";
 
   /** The file with the answer on whether runs need differential privacy. */
   private static final String NOISE = "noise.json";
 
-  /** The file with the privacy budget's limit. Its format must never change. */
+  /**
+   * The file with the privacy budget's limit. Its format must never change, so that the limit
+   * survives every upgrade.
+   */
   private static final String MAX_EPSILON = "max-epsilon";
 
   private static final String HEAD =
@@ -108,12 +119,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
   }
 
-  /** A directory that also holds the key. */
+  /** Creates a home whose private key is {@code partner.pem} in the same directory. */
   public PartnerHome(String partner, Path directory) {
     this(partner, directory, directory.toAbsolutePath().resolve("partner.pem"));
   }
 
-  /** Makes JSON hold a type as one string. */
+  /** Returns a Jackson module that serialises a type as a single string. */
   private static <T> SimpleModule asText(
       Class<T> type, Function<T, String> write, Function<String, T> read) {
     return new SimpleModule(type.getName())
@@ -138,9 +149,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Creates the directory, and closes it to other users: its models and cached sums can show rows.
+   * Creates the directory and makes it private to this user, because its models and cached sums can
+   * reveal training data.
    *
-   * @return whether it held a key before, and was open to others
+   * @return whether a key already existed while the permissions were not owner-only
    * @throws UserError if it cannot be written
    */
   public boolean prepare() {
@@ -178,7 +190,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /**
    * Locks the directory for this process.
    *
-   * @return empty if another one has it
+   * @return the lock; empty if another process holds it
    */
   public Optional<LockFile> lock() {
     try {
@@ -206,15 +218,16 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return KeyFile.readOrCreate(keyFile());
   }
 
-  /** Whether a set has this partner, with its own key. */
+  /** Whether the set contains this partner, with the right name and public key. */
   public boolean isAmong(Set<Partner> partners) {
     return partners.contains(new Partner(partner(), Signatures.encode(key().getPublic())));
   }
 
   /**
-   * How this partner reaches the relay.
+   * Returns the settings for connecting to the relay, the operator's gateway to Kafka.
    *
-   * @param proxy empty for the same as last time; {@code none} for that of the environment
+   * @param proxy the proxy's URL; empty to reuse the last one, or {@code none} to use the
+   *     environment's settings
    */
   public Membership member(Invitation invitation, Optional<String> proxy) {
     Optional<String> last =
@@ -241,7 +254,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return EventLog.of(member.cluster());
   }
 
-  /** Where the partner's data were last time. */
+  /** Returns the data path that the partner last used. */
   public Optional<Path> data() {
     return lines(DATA).stream().findFirst().map(Path::of);
   }
@@ -255,7 +268,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     write(DATA, "");
   }
 
-  /** What the partner has answered to a question; empty if it was never asked. */
+  /**
+   * Returns the owner's answer from a file such as {@link #CONSENT}; empty if the owner was never
+   * asked.
+   */
   public Optional<Boolean> answer(String question) {
     return read(question, Answer.class).map(Answer::yes);
   }
@@ -309,7 +325,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
   }
 
-  /** Whether runs may start from weights that only the operator vouches for. */
+  /** Whether runs may start from unverified weights that the operator supplies. */
   public boolean trustsOperatorWeights() {
     return answer(ANY_NETWORK).orElse(false);
   }
@@ -320,13 +336,19 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit());
   }
 
-  /** Whether the operator may bring weights, and choose settings, without a question. */
+  /**
+   * Stores whether the operator may supply initial weights and choose training settings without
+   * asking the owner.
+   */
   public void rememberTrust(boolean trustsOperator) {
     remember(ANY_NETWORK, trustsOperator);
     remember(ANY_RECIPE, trustsOperator);
   }
 
-  /** Whether runs need differential privacy. Only the owners of tables are asked that. */
+  /**
+   * Returns whether the owner requires differential privacy. Only owners of tabular data are asked
+   * that.
+   */
   public Need noise() {
     return storedNoise()
         .orElseGet(
@@ -349,7 +371,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Notes that the data are a table. Until its owner has answered, runs need differential privacy.
+   * Marks the question about differential privacy as pending, unless it is answered. Until the
+   * owner answers, differential privacy is required.
    */
   public void openNoiseQuestion() {
     if (storedNoise().isEmpty()) {
@@ -357,7 +380,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
   }
 
-  /** Opens the question {@link #NO_PEOPLE}, or forgets its answer if the declaration is gone. */
+  /**
+   * Marks {@link #NO_PEOPLE} as pending when data.yaml first declares {@code people: none}. It
+   * clears the answer when that declaration is removed.
+   */
   public void noteDeclaration(boolean describesNoPeople) {
     if (describesNoPeople != answer(NO_PEOPLE).isPresent()) {
       write(NO_PEOPLE, describesNoPeople ? JSON.valueToTree(new Answer(false)) + "\n" : "");
@@ -404,12 +430,16 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     if (limit.always() || !limit.isFinite()) {
       rememberNoise(limit.always());
     } else if (noise() == Need.REQUIRED) {
-      rememberNoise(true); // the replaced limit may have been the only place that said so
+      // store it separately, because the old limit's "always" is overwritten below
+      rememberNoise(true);
     }
     write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.DEFAULT_LIMIT : text) + "\n");
   }
 
-  /** The directory for the keeper's secret keys of unfinished runs. */
+  /**
+   * Returns the directory in which the keeper, the partner's service for secure aggregation, stores
+   * the secret keys of unfinished runs.
+   */
   public Path keeperDirectory() {
     return subdirectory("keeper");
   }
@@ -440,9 +470,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * The record in a file; empty if it is missing.
+   * Parses a JSON file; returns empty if it is missing.
    *
-   * @param ifDeleted what happens without the file, for the message
+   * @param ifDeleted the consequence of deleting the file, which the error message explains
    * @throws DataFormatException if it is damaged
    */
   <T> Optional<T> readJson(String name, Class<T> type, String ifDeleted) {

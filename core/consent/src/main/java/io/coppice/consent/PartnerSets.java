@@ -19,10 +19,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The history of a data owner's decisions on which partners to train with and which keepers to
- * trust. It also records withdrawn public keys. Immutable.
+ * The history of a data owner's decisions on which organisations ("partners") to train with, and
+ * which to trust as keepers. <em>Keepers</em> jointly unmask the sums of secure aggregation, so at
+ * least one must be honest. A public key that was replaced or withdrawn is called <em>retired</em>.
+ * Immutable.
  *
- * @param answers oldest first
+ * @param answers the decisions and key withdrawals, oldest first
  */
 public record PartnerSets(List<Answer> answers) {
 
@@ -34,7 +36,10 @@ public record PartnerSets(List<Answer> answers) {
      * The owner has verified these keys of former partners, without agreeing to train with them.
      */
     KNOWN,
-    /** These keys were withdrawn. Only a later "yes" brings one back. */
+    /**
+     * These keys were withdrawn. A key becomes valid again only if a later {@link #YES} includes
+     * it.
+     */
     GONE,
     /** The owner believes that one of these keepers is honest. */
     RELY,
@@ -90,7 +95,7 @@ public record PartnerSets(List<Answer> answers) {
         .flatMap(answer -> answer.partners.stream());
   }
 
-  /** The sets that the partner has agreed to, oldest first. */
+  /** Returns every set of partners that the owner has ever agreed to train with, oldest first. */
   public List<Set<Partner>> agreed() {
     return answers.stream()
         .filter(answer -> answer.word == Word.YES)
@@ -102,7 +107,10 @@ public record PartnerSets(List<Answer> answers) {
     return known().anyMatch(partner::equals);
   }
 
-  /** Keys whose partner has a newer one that the owner has agreed to. They never come back. */
+  /**
+   * Returns the keys for which the owner has accepted a newer key of the same partner. They stay
+   * invalid for good.
+   */
   private Set<Partner> replaced() {
     List<Partner> keys = known().distinct().toList();
     return agreed().stream()
@@ -156,16 +164,16 @@ public record PartnerSets(List<Answer> answers) {
   }
 
   /**
-   * Whether the owner may be asked about these partners: no key is replaced, and withdrawn ones are
-   * invited again.
+   * Whether the owner may be asked to accept these partners. None may have a replaced key, and any
+   * with a withdrawn key must have rejoined according to {@code invited}.
    */
   public boolean mayAsk(Set<Partner> partners, List<String> invited) {
     return !hasReplaced(partners) && joined(invited).containsAll(retired(partners));
   }
 
   /**
-   * Parses the relay's list of invited partners. It skips those who have not joined, whose lines
-   * have no public key yet.
+   * Parses the list of invited partners from the relay, the gateway to Kafka. It skips those who
+   * have not joined, whose lines have no public key yet.
    */
   public static Set<Partner> joined(List<String> invited) {
     return invited.stream()
@@ -175,7 +183,7 @@ public record PartnerSets(List<Answer> answers) {
         .collect(Collectors.toSet());
   }
 
-  /** The known keys that are neither retired yet nor among these. */
+  /** Returns the known keys that are missing from {@code staying} and are not retired yet. */
   Set<Partner> missingFrom(Set<Partner> staying) {
     Set<Partner> gone = known().collect(Collectors.toCollection(HashSet::new));
     gone.removeAll(staying);
@@ -222,8 +230,9 @@ public record PartnerSets(List<Answer> answers) {
   }
 
   /**
-   * Whether a run provably trains a model with this partner: all keys are known, and its own or
-   * trusted keepers take part. The name alone is no proof, because the operator could forge a run.
+   * Whether this partner can trust a run as one that it takes part in. The owner must have verified
+   * all partners' keys, and must either run a keeper or trust the run's keepers. Finding the
+   * partner's name is not enough, because the run could be forged.
    */
   public boolean isOwn(TrainingPlan run, String partner) {
     return run.hasLayers()

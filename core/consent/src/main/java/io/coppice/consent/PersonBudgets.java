@@ -21,9 +21,9 @@ import java.util.stream.Collectors;
  * of their identifiers, and stay listed after their rows are deleted. Not thread-safe.
  */
 /*
- * Whether a person takes part depends only on that person's own earlier runs, so it needs no noise
- * of its own. A run that is not listed here counts for everybody. Losing this file therefore
- * costs accuracy, but never privacy.
+ * Whether a person is admitted depends only on that person's earlier runs, so the selection costs
+ * no extra privacy. A run that is not listed here is charged to everybody. Losing the stored list
+ * therefore costs accuracy, but never privacy.
  */
 final class PersonBudgets {
 
@@ -36,7 +36,9 @@ final class PersonBudgets {
   private final Map<String, BitSet> people = new LinkedHashMap<>();
 
   /**
-   * @param lines from {@link #text}; none for a new partner
+   * Restores the stored budgets.
+   *
+   * @param lines the lines that {@link #text} wrote; empty if nothing is stored yet
    * @throws IllegalArgumentException with the first damaged line as its message
    */
   PersonBudgets(List<String> lines) {
@@ -62,15 +64,16 @@ final class PersonBudgets {
   /**
    * Charges a run to each person who can still afford it, and returns those people.
    *
-   * @param present the people in the data, as {@code Dataset.person} names them
-   * @param budget has reserved the run
+   * @param present the ids of the people in the data, from {@code Dataset.person}
+   * @param budget the overall budget, in which the run's cost is already reserved
    */
   Set<Long> admit(
       TrainingPlan run, Set<Long> present, PrivacyBudget budget, PrivacyBudget.Limit limit) {
     String digest = run.digest();
     if (!runs.contains(digest)) {
       if (budget.hasSpent(run)) {
-        return Set.of(); // the record of who was in its earlier rounds is lost
+        // Admit nobody, because the record of who was in this run's earlier rounds is lost.
+        return Set.of();
       }
       runs.add(digest);
     }
@@ -90,7 +93,10 @@ final class PersonBudgets {
     return admitted;
   }
 
-  /** Whether earlier runs had people, but none of these. */
+  /**
+   * Whether people are on record, but none of those present. That suggests that the identifiers
+   * have changed.
+   */
   boolean areAllNew(Set<Long> present) {
     return !people.isEmpty() && present.stream().map(this::hash).noneMatch(people::containsKey);
   }

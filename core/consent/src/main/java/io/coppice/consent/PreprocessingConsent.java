@@ -22,22 +22,25 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The preprocessing that an owner has agreed to: all in a definition that says how samples become
- * inputs, such as label, classes, columns, categories and scaling. Immutable.
+ * A data owner's decisions on how runs may preprocess the data: label, classes, columns, categories
+ * and scaling. A <em>statistics run</em> collects the histograms from which a training run's
+ * preprocessing is derived. Immutable.
  *
- * @param entries by {@link #id}. The agent adds those that need an answer, so that a terminal can
- *     answer for a service without reading the data
+ * @param entries the decisions by {@link #id}. Pending questions are stored too, so that the owner
+ *     can answer from another process that does not read the data
  */
 public record PreprocessingConsent(Map<String, Agreement> entries) {
 
   static final String DIRECTORY = "readings";
 
   /**
-   * Notes a run's preprocessing as agreed or as a question. The first one that matches the schema
-   * needs no question.
+   * Returns a copy in which a run's preprocessing is either accepted automatically or awaits the
+   * owner's answer. The first preprocessing that matches the owner's schema is accepted
+   * automatically.
    *
    * @param statistics the verified statistics run from which the preprocessing is derived
-   * @throws DataFormatException if the first one names a column that the schema lacks
+   * @throws DataFormatException if an otherwise acceptable preprocessing names a column that the
+   *     schema lacks
    */
   PreprocessingConsent consider(
       TrainingPlan run, ExpectedSchema schema, Optional<TrainingPlan> statistics) {
@@ -68,8 +71,8 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
             && !addsClasses(spec)
             && schema.differences(spec, false).isEmpty();
     if (isFirst || isCovered) {
-      // Check the column names first. Otherwise the operator could probe for classes again and
-      // again, with runs that fail on a wrong column.
+      // Check the column names first. Otherwise an attacker could test repeatedly which classes the
+      // data have, using runs that then fail on a wrong column name.
       schema.checkTitles(spec);
       if (differences.isEmpty() || run.hasDifferentialPrivacy()) {
         return with(
@@ -83,9 +86,9 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Whether consent to a statistics run covers a preprocessing derived from it. That needs an
-   * explicit yes, except before the first training. It holds only once, because a colluding partner
-   * could steer the statistics.
+   * Whether consent to a statistics run also covers the preprocessing derived from it. After the
+   * first training run, that consent must have been explicit. It covers only one preprocessing,
+   * because a malicious participant could manipulate the histograms to obtain others.
    */
   boolean mayFollow(TrainingPlan run, TrainingPlan statistics) {
     Answer answer =
@@ -105,8 +108,9 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Identifies the consent to a statistics run. Before a training without differential privacy,
-   * each repetition needs its own.
+   * Returns the key under which consent to a statistics run is marked as used. If training without
+   * differential privacy follows, each statistics run has its own key. Otherwise runs with equal
+   * preprocessing share one.
    */
   private static String origin(TrainingPlan statistics) {
     return statistics.preparesNoiselessTraining() ? statistics.digest() : id(statistics);
@@ -116,14 +120,14 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return answer(run).filter(answer -> answer.allows(run)).isPresent();
   }
 
-  /** Whether the agent has seen a run, and stays away from it until its owner says yes. */
+  /** Whether a run's preprocessing is on record, and is blocked until the owner consents. */
   public boolean needsYes(TrainingPlan run) {
     return answer(run).filter(answer -> !answer.allows(run)).isPresent();
   }
 
   /**
-   * Like {@link #needsYes}, but also if the preprocessing is allowed only with differential
-   * privacy. A yes to histograms also covers their training.
+   * Like {@link #needsYes}, but also true if the preprocessing is allowed only with differential
+   * privacy. That matters for noisy histograms, if consent to them also covers training without it.
    */
   public boolean needsYesWithoutNoise(TrainingPlan run) {
     return needsYes(run) || answer(run).equals(Optional.of(Answer.ONLY_WITH_NOISE));
@@ -155,12 +159,12 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Stores the owner's answer. A no keeps an earlier agreement, so that declining a run without
-   * differential privacy does not stop those with it.
+   * Returns a copy with the owner's answer. Declining does not revoke earlier consent, so that
+   * refusing a run without differential privacy does not stop runs that have it.
    */
   PreprocessingConsent withAnswer(TrainingPlan run, boolean agrees) {
     Optional<String> derivedFrom = find(run).flatMap(Agreement::derivedFrom);
-    if (agrees) { // a fresh yes counts in full, also after a recovered answer
+    if (agrees) { // explicit consent also clears the "recovered" flag of a damaged entry
       return with(
           run,
           new Agreement(
@@ -186,7 +190,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return said;
   }
 
-  /** The part of a specification that changes the inputs. */
+  /**
+   * Strips the fields that do not affect the network's inputs, such as units, so that changing them
+   * needs no new consent.
+   */
   static DataDefinition essence(DataSpec spec) {
     DataDefinition data = LogData.write(spec);
     data.setShares(List.of());
@@ -206,8 +213,9 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * An id depends on the log's format, but a refusal must not. So each refusal also counts under
-   * the id that its preprocessing has now, unless the owner has answered again.
+   * Returns a copy that also lists each refusal under its recomputed {@link #id}, unless that id
+   * has an entry. Ids change with the serialisation format, and refusals must survive such an
+   * upgrade.
    */
   PreprocessingConsent withRefusalsOfOtherFormats() {
     Map<String, Agreement> all = new TreeMap<>(entries);
@@ -221,7 +229,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return new PreprocessingConsent(all);
   }
 
-  /** Equal for runs with the same preprocessing. */
+  /**
+   * Returns a hash of a run's preprocessing. For a statistics run, the algorithm's name is
+   * appended.
+   */
   static String id(TrainingPlan run) {
     return digest(Preprocessing.of(run))
         + (run.countsRawValues() ? "-" + run.algorithm().name() : "");
@@ -243,7 +254,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return entries.values().stream().noneMatch(entry -> entry.recovered() || entry.isWithdrawal());
   }
 
-  /** Whether the owner has turned a yes into a no in its file. */
+  /** Whether the owner has withdrawn consent by editing a stored answer to "no". */
   boolean hasWithdrawal() {
     return entries.values().stream().anyMatch(Agreement::isWithdrawal);
   }
@@ -254,7 +265,10 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
     return new PreprocessingConsent(changed);
   }
 
-  /** Whether the next preprocessing that matches the schema needs no question. */
+  /**
+   * Whether the next preprocessing that matches the schema is accepted automatically, as the first
+   * one for training.
+   */
   boolean isFirstOpen() {
     return isIntact()
         && agreed()
@@ -263,8 +277,9 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
   }
 
   /**
-   * Whether a table's label gets a class that no agreed run had. It ignores the data, because the
-   * operator sees which partners wait for an answer.
+   * Whether a table's label has a class that no accepted preprocessing had. The check ignores the
+   * data, because others can see that the owner is being asked, and could infer which classes
+   * exist.
    */
   private boolean addsClasses(DataSpec spec) {
     List<String> known =

@@ -13,7 +13,10 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Describes a preprocessing or a schema for its owner. No decision depends on these lines. */
+/**
+ * Describes a run's preprocessing or a schema to the data owner. The text is for display only, so
+ * rewording it does not affect stored consent.
+ */
 final class PreprocessingText {
 
   private static final int WIDTH = 100;
@@ -27,7 +30,10 @@ final class PreprocessingText {
     this.now = now;
   }
 
-  /** A line for each part that differs from an earlier preprocessing; without one, for all. */
+  /**
+   * Returns a line for each part of the preprocessing that differs from {@code before}, or for
+   * every part if that is empty.
+   */
   static List<String> changes(Optional<Preprocessing> before, Preprocessing now) {
     PreprocessingText text = new PreprocessingText(before, now);
     text.addPurpose();
@@ -147,7 +153,7 @@ final class PreprocessingText {
     return Figures.count(words.size()) + " " + what + " (" + String.join(", ", words) + ")";
   }
 
-  /** A schema in lines for a terminal. */
+  /** Formats a schema's columns for the terminal, grouped by kind. */
   static List<String> shown(ExpectedSchema schema) {
     List<String> lines =
         new ArrayList<>(

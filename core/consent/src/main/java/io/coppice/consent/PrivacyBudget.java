@@ -20,18 +20,21 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The privacy loss of all runs with differential privacy, for one record of an agent. It is
- * measured as mu squared of Gaussian differential privacy, which adds up over rounds. The agent
- * keeps this account itself, so that it need not trust the operator. Immutable.
+ * Tracks the cumulative privacy loss that differentially private runs cause for any one record in
+ * the local data. It is measured as mu squared of Gaussian differential privacy, which adds up over
+ * rounds. Each agent keeps this account itself, so that it need not trust the operator who starts
+ * the runs. Immutable.
  */
 /*
- *  A line has the rounds of a run that are spent, or those that are still reserved. Spent rounds
- *  are counted by the keepers' keys: with the same keys, an honest keeper publishes one sum per
- *  round, however often a restarted agent sends its update. An operator who plays a definition
- *  again gets new keys, and pays again.
+ * Each entry ("line") counts either the spent or the reserved rounds of a run.
  *
- *  If keepers may be absent, the keys change from round to round. Each round is then sent with one
- *  set of keys only, and counts in the line of that set. The newest set is the run's last line.
+ * Keepers are the services that add the noise and unmask the sums of secure aggregation. Spent
+ * rounds are counted per set of keeper keys, because an honest keeper publishes only one sum per
+ * round and key. Resending an update after a restart is therefore free. Replaying a whole run uses
+ * new keys, and is charged again.
+ *
+ * If a run tolerates absent keepers, the set can change between rounds. Each round is then sent for
+ * one set only, and counted in that set's line. The most recently used set comes last.
  */
 public record PrivacyBudget(Map<Key, Rounds> lines) {
 
@@ -43,19 +46,19 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
   private static final String PER_PERSON = "per-person";
 
   /**
-   * Marks histograms that are not charged to the budget. The number of their set of samples
-   * follows.
+   * The prefix that marks histograms which are not charged to the budget. It is followed by the id
+   * of the set of samples (the "cohort") that they count.
    */
   private static final String FREE = "free-for-cohort-";
 
-  /** Sums of floating-point numbers may exceed a limit that they exactly reach. */
+  /** The slack for rounding errors, so that runs which exactly use up a limit are not refused. */
   private static final double TOLERANCE = 1 + 1e-9;
 
   /**
-   * What an owner allows.
+   * The data owner's limit on privacy loss.
    *
-   * @param epsilon of all runs with differential privacy together; infinite for no limit
-   * @param always whether the agent stays away from runs without differential privacy
+   * @param epsilon the maximum total epsilon over all runs; infinite for no limit
+   * @param always whether the owner requires differential privacy in every run
    */
   public record Limit(double epsilon, boolean always) {
 
@@ -70,7 +73,8 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
     }
 
     /**
-     * Reads a number or {@code none}, which {@code always} may follow. Without both, it is 8.
+     * Parses a limit such as {@code 4}, {@code none} or {@code 4 always}. If the number is omitted,
+     * epsilon is 8.
      *
      * @throws IllegalArgumentException for any other text
      */
@@ -112,9 +116,9 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
   /**
    * Reserves the budget for all rounds of a run, so that it cannot get stuck half-way.
    *
-   * @param ended ids of runs that give back the rounds that they have not used
-   * @param isPerPerson whether people have identifiers that are stable across exports. A run that
-   *     has begun stays as it is
+   * @param ended the ids of finished runs, whose unused reservations are released
+   * @param isPerPerson whether to charge the run per person, which needs stable identifiers. It is
+   *     ignored once the run has spent budget
    */
   PrivacyBudget reserve(TrainingPlan run, Set<String> ended, boolean isPerPerson) {
     Map<Key, Rounds> changed = new LinkedHashMap<>(releasing(ended::contains).lines);
@@ -257,15 +261,18 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
     return key.isReserved() || (key.isFree() && spent(key.definition).isEmpty());
   }
 
-  /** The least that a person in a reserved run spends on all runs together. */
+  /**
+   * Returns the total mu squared that the limit must allow for anyone to take part in a run. The
+   * run must already be reserved.
+   */
   double needed(TrainingPlan run) {
     return isPerPerson(run) ? common(true) + muSquared(run.digest()::equals) : common(false);
   }
 
   /**
-   * Why a limit does not allow a run; empty if it does.
+   * Returns a message if a run would exceed the limit; empty otherwise.
    *
-   * @param all the square of mu of that run and the others together
+   * @param all the total mu squared of this run and all others
    */
   Optional<String> excess(TrainingPlan run, double all, Limit limit) {
     if (all <= limit.muSquared()) {
@@ -296,6 +303,8 @@ public record PrivacyBudget(Map<Key, Rounds> lines) {
   }
 
   /**
+   * Parses the lines that {@link #text} wrote.
+   *
    * @throws IllegalArgumentException with the first damaged line as its message
    */
   static PrivacyBudget parse(List<String> text) {

@@ -38,15 +38,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that the Kafka log was rolled back, as after a restored backup. A local file has each
- * run's newest <em>seal</em>, the digest that commits to its history. A run is <em>lost</em> while
- * the log lacks that seal.
+ * Detects that the Kafka log was rolled back, as after a restored backup. It follows the
+ * <em>ledger</em>, the topic that records each run's rounds. A local file stores each run's newest
+ * <em>seal</em>, a hash over its history. A run is <em>lost</em> while the ledger lacks that seal.
  */
 public final class RollbackDetector implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(RollbackDetector.class);
 
-  /** How often offsets are polled without a relay, which would announce changes. */
+  /**
+   * How often offsets are polled on a direct connection to Kafka. The relay, Coppice's gateway to
+   * Kafka, announces changes instead.
+   */
   private static final Duration BROKERS_CHECKED = Duration.ofSeconds(5);
 
   private static final String FILE = "runs.txt";
@@ -88,9 +91,10 @@ public final class RollbackDetector implements AutoCloseable {
   private List<?> lookedAt = List.of();
 
   /**
-   * Watches the log until it is closed.
+   * Starts watching the log in the background, until this detector is closed.
    *
-   * @param startOver runs once the log is compared with the file: at first, and after each rollback
+   * @param startOver called whenever the ledger has been compared with the stored seals: at
+   *     startup, and after each rollback
    */
   public RollbackDetector(ConsentPolicy consent, EventLog log, Notifier say, Runnable startOver) {
     this(consent, log, log.transport().source(), log::follower, say);
@@ -117,8 +121,8 @@ public final class RollbackDetector implements AutoCloseable {
   }
 
   /**
-   * Starts an agent or a keeper. If it has a {@link PartnerHome} to store seals in, the service
-   * starts over after each rollback.
+   * Starts a service, and makes it start over after each rollback. Rollbacks are detected only if
+   * {@code consent} has a {@link PartnerHome} to store seals in.
    */
   public static Service guard(RunService service, ConsentPolicy consent, EventLog log) {
     if (consent.home().isEmpty()) {
@@ -173,7 +177,7 @@ public final class RollbackDetector implements AutoCloseable {
       say.info("The operator's log was rolled back, as after a restored backup. Reading it again.");
       reader.close();
       reader = null;
-      begin(); // at once, so that nobody reads the old ledger from memory
+      begin(); // drop the cached ledger now, so that nobody reads stale records
     }
   }
 
@@ -236,7 +240,7 @@ public final class RollbackDetector implements AutoCloseable {
       seals.put(words[0], words.length > 1 ? words[1] : "damaged");
     }
     lost.addAll(seals.keySet());
-    log.ledger().ifPresent(SharedLedger::forget); // the seals must be in the log, not in memory
+    log.ledger().ifPresent(SharedLedger::forget); // compare with Kafka, not with the cache
     LogReader fresh = readers.get();
     fresh.followFromStart(Topic.ROUNDS);
     reader = fresh;
@@ -265,7 +269,8 @@ public final class RollbackDetector implements AutoCloseable {
       // The run's other readers report the malformed record.
     } catch (RuntimeException e) {
       reader.close();
-      reader = null; // the rest of this poll is gone, and its seals would count as lost
+      // Start over, because the seals in the rest of this batch would otherwise count as lost.
+      reader = null;
       throw e;
     }
   }

@@ -15,13 +15,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The owner's consent to single runs. Without differential privacy ("noise"), it covers a run's
- * whole {@link Recipe}, and one training from scratch. With it, a run needs an answer for
- * unverified weights or {@link TimingRisks}, and another one if it exceeds the privacy budget.
- * Immutable.
+ * A data owner's consent to individual runs. {@link Concern} lists the reasons for which the owner
+ * is asked; other runs are accepted automatically. Immutable.
  *
- * @param entries by the digest of the definition, oldest first. The agent adds those that need an
- *     answer, so that a terminal can answer for a service without reading the data
+ * <p>A run with differential privacy ("noise") can raise two separate questions: one about its
+ * network or histograms, and one about exceeding the privacy budget.
+ *
+ * @param entries the decisions by the digest of the run's definition, oldest first. Pending
+ *     questions are stored too, so that the owner can answer from another process that does not
+ *     read the data
  */
 public record RunConsent(Map<String, Entry> entries) {
 
@@ -38,26 +40,29 @@ public record RunConsent(Map<String, Entry> entries) {
 
   public static final int BURST_DAYS = 10;
 
-  /** Why a run needs the owner's yes. */
+  /** Why a run needs the owner's explicit consent. */
   public enum Concern {
     /** The owner requires differential privacy, and the run has none. */
     NO_NOISE,
-    /** It has other settings than Coppice's defaults. */
+    /**
+     * The run deviates from the default training settings (see {@link Recipe}), or has {@link
+     * TimingRisks}.
+     */
     SETTINGS,
-    /** It starts from weights that only the operator vouches for. */
+    /** The run starts from unverified weights, which could be crafted to expose samples. */
     WEIGHTS,
     /**
-     * It trains from scratch, and is not the first run. Early rounds reveal the most about the
-     * data.
+     * The run trains a new model, and is not the first to train on these data. Early rounds reveal
+     * the most about them.
      */
     FRESH_START,
-    /** It follows other runs closely, on the same data. */
+    /** The run retrains on nearly unchanged data, after too many recent runs. */
     BURST,
 
-    /** It repeats histograms of the same samples, so that their noise could be averaged away. */
+    /** The run repeats histograms of the same samples, so their noise could be averaged away. */
     RECOUNT,
 
-    /** It has differential privacy, but the owner's limit does not allow it. */
+    /** The run would exceed the owner's privacy budget. */
     BUDGET
   }
 
@@ -65,7 +70,7 @@ public record RunConsent(Map<String, Entry> entries) {
     OPEN,
     NO,
     YES,
-    /** It needed no question. */
+    /** The run was accepted automatically, because no concern applied. */
     USUAL
   }
 
@@ -84,11 +89,16 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * @param day by the partner's own clock
-   * @param preprocessing its id, which tells the models of a partner apart
-   * @param concerns all that could matter; the owner's terms decide which do
-   * @param deviations the run's {@link Recipe#deviations}; none with noise
-   * @param timingRisks the keys of the {@link TimingRisks} of a run with noise
+   * A decision or pending question about one run.
+   *
+   * @param day the date on which the entry was made, by the local clock
+   * @param preprocessing the id of the run's preprocessing, used to recognise runs of the same
+   *     model
+   * @param concerns all concerns found; the owner's {@link Terms} decide which of them need consent
+   * @param deviations the run's non-default settings, from {@link Recipe#deviations}; empty with
+   *     differential privacy
+   * @param timingRisks the keys of the settings that {@link TimingRisks} reports; empty without
+   *     differential privacy
    * @param neededLimit the epsilon that the owner must allow, for {@link Concern#BUDGET}
    */
   record Entry(
@@ -119,7 +129,9 @@ public record RunConsent(Map<String, Entry> entries) {
     boolean counts(Concern concern, Terms terms) {
       return switch (concern) {
         case NO_NOISE -> terms.requiresNoise();
-        case RECOUNT -> !terms.requiresNoise(); // otherwise the privacy budget is charged
+        // If the owner requires differential privacy, the budget already limits repeated
+        // histograms.
+        case RECOUNT -> !terms.requiresNoise();
         case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
         case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
         case BUDGET ->
@@ -133,7 +145,10 @@ public record RunConsent(Map<String, Entry> entries) {
     }
   }
 
-  /** Notes a run without differential privacy as allowed, or as a question. */
+  /**
+   * Returns a copy in which a run without differential privacy is either accepted automatically or
+   * awaits the owner's answer.
+   */
   RunConsent consider(TrainingPlan run, RunFacts.Data facts, Terms terms) {
     Answer before = answer(run).orElse(Answer.OPEN);
     if (before != Answer.OPEN && !(before == Answer.USUAL && terms.requiresNoise())) {
@@ -146,8 +161,8 @@ public record RunConsent(Map<String, Entry> entries) {
             .toList();
     Map<String, String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
-    // Consent to statistics covers one training after them, unless the owner then declined their
-    // privacy cost.
+    // Consent to a statistics run also covers the one training run that follows it, unless the
+    // owner then refused to raise the privacy budget for the statistics.
     boolean isAnnounced =
         Kind.of(run) == Kind.FRESH
             && !allowed.isEmpty()
@@ -188,7 +203,8 @@ public record RunConsent(Map<String, Entry> entries) {
     }
     List<String> series = facts.start().operatorSeries();
     if (!series.isEmpty() && allowed.stream().noneMatch(earlier -> series.contains(earlier.run))) {
-      concerns.add(Concern.WEIGHTS); // only other partners have accepted the first weights
+      // The model descends from unverified weights, and this owner accepted none of the runs since.
+      concerns.add(Concern.WEIGHTS);
     }
     long recent =
         allowed.stream()
@@ -205,7 +221,7 @@ public record RunConsent(Map<String, Entry> entries) {
    * Notes the question about the network of a run with differential privacy, or drops one that no
    * longer applies.
    *
-   * @param isChecked false if only an earlier answer counts
+   * @param isChecked whether a new question may be raised; an existing answer is kept either way
    */
   RunConsent considerNetwork(
       TrainingPlan run, RunFacts.Data facts, Terms terms, boolean isChecked) {
@@ -232,7 +248,7 @@ public record RunConsent(Map<String, Entry> entries) {
    * Notes the question about histograms before a training without differential privacy, or drops
    * one that no longer applies.
    *
-   * @param concerns empty if they need no question
+   * @param concerns the reasons to ask the owner; empty if there are none
    */
   RunConsent considerHistograms(TrainingPlan run, Set<Concern> concerns, LocalDate today) {
     if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
@@ -255,7 +271,7 @@ public record RunConsent(Map<String, Entry> entries) {
   /**
    * Notes that a run needs a higher limit for epsilon.
    *
-   * @param limit an epsilon as text
+   * @param limit the total epsilon that the owner would have to allow, as text
    */
   RunConsent wanting(TrainingPlan run, String limit, LocalDate today) {
     Entry entry =
@@ -283,7 +299,7 @@ public record RunConsent(Map<String, Entry> entries) {
         neededLimit);
   }
 
-  /** Why the agent stays away from a run that it has seen; empty if nothing keeps it. */
+  /** Returns the concerns that still block a run; empty if the run is allowed or not on record. */
   public List<Concern> concerns(TrainingPlan run, Terms terms) {
     return entry(run)
         .filter(entry -> !entry.isAllowed())
@@ -306,8 +322,9 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * Whether the owner has explicitly accepted this run, including its initial weights. With
-   * differential privacy, a yes covers only training, so this is false.
+   * Whether the owner has explicitly accepted this run, including its initial weights. It is always
+   * false with differential privacy, where consent only permits training and does not vouch for the
+   * weights.
    */
   public boolean isApproved(TrainingPlan run) {
     return !run.hasDifferentialPrivacy() && answer(run).equals(Optional.of(Answer.YES));
@@ -323,8 +340,9 @@ public record RunConsent(Map<String, Entry> entries) {
 
   RunConsent withAnswer(TrainingPlan run, boolean agrees) {
     return entry(run)
-        .filter(entry -> !entry.isAllowed()) // another terminal was faster
-        .filter(entry -> !agrees || !entry.concerns.contains(Concern.BUDGET)) // needs a new limit
+        .filter(entry -> !entry.isAllowed()) // another process may have approved it meanwhile
+        // Consent alone does not settle a budget question; the owner must raise the limit.
+        .filter(entry -> !agrees || !entry.concerns.contains(Concern.BUDGET))
         .map(entry -> with(key(run), entry.with(agrees ? Answer.YES : Answer.NO)))
         .orElse(this);
   }

@@ -10,19 +10,26 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** What a partner is about to do in a run, and what it has found out for that step. */
+/**
+ * A step that an organisation ("partner") is about to take in a run, with the facts that {@link
+ * ConsentRules} needs to decide on it. A partner's <em>agent</em> trains, and its <em>keeper</em>
+ * helps to unmask the sums of secure aggregation. The untrusted <em>operator</em> defines the runs.
+ */
 public sealed interface RunFacts {
 
-  /** The owner looks for open questions, without the data at hand. */
+  /** The data owner reviews pending consent questions. The data are not read. */
   record Review() implements RunFacts {}
 
   /**
    * A keeper joins, or an agent is about to look at its data.
    *
    * @param earlier the run that this one continues; empty if there is none, or the log lacks it
-   * @param linkFault why the initial weights are not known to follow from that run
-   * @param operatorSeries ids of the earlier runs, if the operator chose the first one's weights
-   * @param ancestry of a run with differential privacy, for which the other facts are not gathered
+   * @param linkFault why the initial weights could not be verified as that run's model; empty if no
+   *     fault was found
+   * @param operatorSeries the ids of all runs that this one descends from, if the operator supplied
+   *     the first one's weights; otherwise empty
+   * @param ancestry the origin of the initial weights. It is traced only with differential privacy,
+   *     and the other components are then empty
    */
   record Start(
       Optional<TrainingPlan> earlier,
@@ -39,26 +46,29 @@ public sealed interface RunFacts {
     }
   }
 
-  /** Where a run's initial weights lead when they are traced back through verified earlier runs. */
+  /** The origin of a run's initial weights, traced back through verified earlier runs. */
   enum Ancestry {
-    /** At weights that the operator may have crafted. */
+    /** The origin is unknown, so the operator may have crafted the weights. */
     UNVERIFIED,
-    /** At a seed, or a known pretrained network. */
+    /**
+     * The weights descend from a seeded random initialisation, or from a known pretrained network.
+     */
     PUBLIC,
-    /** At a run that the owner has agreed to. */
+    /** The weights descend from a run that the owner has consented to. */
     AGREED
   }
 
   /**
-   * An agent joins.
+   * An agent is about to join a run with its data.
    *
-   * @param schema of its data; empty if the owner's own code turns them into inputs
-   * @param statistics the verified run from which this run's preprocessing follows
-   * @param endedRuns ids of runs that no longer need the budget that they have reserved
-   * @param hasNewPeople whether enough people have come whom no run without differential privacy
-   *     has used
-   * @param cohort see {@link PartnerData#cohort}
-   * @param today by the partner's own clock
+   * @param schema the schema of the data; empty if the owner's own code does the preprocessing
+   * @param statistics the verified run from whose histograms this run's preprocessing is derived
+   * @param endedRuns the ids of finished runs, whose reserved privacy budget can be released
+   * @param hasNewPeople whether the data have enough people whom no run without differential
+   *     privacy has used
+   * @param cohort the id of the set of samples that the run would use; see {@link
+   *     PartnerData#cohort}
+   * @param today the date by the partner's own clock
    */
   record Data(
       Start start,
@@ -78,7 +88,10 @@ public sealed interface RunFacts {
   /** An agent sends an update, masked for secure aggregation with the keys of these keepers. */
   record Update(int round, Map<String, KeeperKeys> keepers) implements RunFacts {}
 
-  /** A keeper finds an unfinished run in the log, although it may have seen its end. */
+  /**
+   * A keeper resumes a run that the Kafka log shows as unfinished. If it has already seen the run
+   * end, the log was rolled back.
+   */
   record Resume(boolean hasSeenEnd) implements RunFacts {}
 
   /** A keeper helps to reveal the securely aggregated sum of these partners' updates. */

@@ -9,22 +9,24 @@ import java.security.PrivateKey;
 import java.util.Optional;
 
 /**
- * The identity under which a partner's agent or keeper writes to Kafka in one run.
+ * The identity under which a participant, such as a training agent, writes to Kafka in one run.
  *
- * @param key signs its statements
+ * @param key the private key that signs its reports on whether it takes part
  */
 public record RunMember(
     EventLog log, RunDefinition run, String transactionalId, String name, PrivateKey key) {
 
-  /** Opens a writer, which fences any earlier one of this member. */
+  /**
+   * Opens a transactional writer. Kafka then rejects ("fences") any earlier writer of this member.
+   */
   public TransactionalWriter openWriter() {
     return log.writer(transactionalId, run.id());
   }
 
   /**
-   * Tells the operator whether this member takes part, in a transaction of its own.
+   * Tells the run's operator whether this member takes part, in a separate transaction.
    *
-   * @param reason empty if it does
+   * @param reason why the member is absent; empty if it takes part
    */
   public void tell(TransactionalWriter writer, Optional<AbsenceReason> reason) {
     writer.begin();
@@ -33,7 +35,8 @@ public record RunMember(
   }
 
   /**
-   * Tells the operator why this member refuses the run. Call it only while it has no writer open.
+   * Tells the operator why this member refuses the run. The member must have no open writer,
+   * because this call would fence it.
    */
   public void decline(AbsenceReason reason) {
     try (TransactionalWriter writer = openWriter()) {

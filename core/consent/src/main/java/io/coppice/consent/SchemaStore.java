@@ -20,7 +20,8 @@ public record SchemaStore(PartnerHome home) {
   static final String UNSAVED = "schema-not-stored";
 
   /**
-   * Reads the data of a service whose consent is fixed by options. The first read fixes the schema.
+   * Reads the data for an unattended service. The first read infers and stores the schema, and
+   * later reads must match it.
    *
    * @throws DataFormatException if the data have mistakes, or do not fit that schema
    */
@@ -29,8 +30,8 @@ public record SchemaStore(PartnerHome home) {
   }
 
   /**
-   * Reads the data of an interactive owner. Until it consents, the schema is inferred each time.
-   * After its first training, new columns need further consent.
+   * Reads the data for an owner who is asked interactively. Until the owner consents, the schema is
+   * inferred on every read. Columns added after the first training run need further consent.
    */
   Dataset readAsked(Path path) {
     return read(
@@ -47,7 +48,7 @@ public record SchemaStore(PartnerHome home) {
     }
     List<String> added = found.get().added();
     if (!added.equals(before.map(AgreedSchema::added).orElse(List.of()))) {
-      data = Datasets.openAs(path, found); // read again, with the new columns marked
+      data = Datasets.openAs(path, found); // read again, to mark the new columns as needing consent
     }
     data = data.noting(before.flatMap(found.get()::shrinkageSince).stream().toList());
     if (!found.equals(before)) {

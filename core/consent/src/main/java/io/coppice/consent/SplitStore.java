@@ -16,10 +16,11 @@ final class SplitStore {
   private SplitStore() {}
 
   /**
-   * The rule for a run. It is on the disk before the run can use it.
+   * Returns the train/validation split for a run. It is stored first, so that a crash cannot change
+   * which rows are held out.
    *
-   * @param table before preprocessing
-   * @throws DataFormatException if the file is damaged
+   * @param table the rows before preprocessing
+   * @throws DataFormatException if the stored split is damaged
    */
   static ValidationSplit ruleFor(TrainingPlan run, PartnerHome home, Dataset table) {
     Optional<ValidationSplit> stored =
@@ -29,7 +30,8 @@ final class SplitStore {
             "validation may use rows that earlier runs have trained on");
     ValidationSplit rule = stored.orElseGet(() -> ValidationSplit.of(secret(home), table));
     if (!run.hasDifferentialPrivacy()) {
-      // Only a new rule may split by time, because a stored one may already have split by hash.
+      // Only a new split may hold out rows by time. A stored one may have chosen them by hash, and
+      // switching would validate on rows that were used for training.
       rule = rule.fittedTo(table, stored.isEmpty());
     }
     if (!stored.equals(Optional.of(rule))) {
@@ -39,8 +41,8 @@ final class SplitStore {
   }
 
   /**
-   * The split's secret. It is derived from the partner's key, so that a lost file changes the split
-   * little.
+   * Returns the secret seed of the hash that selects held-out rows. It is derived from the
+   * partner's private key, so that nearly the same split is recreated if the file is lost.
    */
   private static long secret(PartnerHome home) {
     return ContentDigest.ofValues("HeldOut", ByteBuffer.wrap(home.key().getPrivate().getEncoded()))

@@ -11,18 +11,20 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The conditions that a data owner sets for all runs. They come from the answers at the first
- * start, or from the options of an unattended service.
+ * The conditions that a data owner sets for all runs of the operator, who defines and starts them.
+ * They come from the owner's answers at the first start, or from the options of an unattended
+ * service.
  *
- * @param allowsOpenRuns whether everybody may read single updates
+ * @param allowsOpenRuns whether runs without secure aggregation are allowed, in which others can
+ *     read this agent's updates
  * @param trustsRecipes whether the operator may choose the settings of runs without differential
  *     privacy, and start any number of them
- * @param definition the first digits of the digest of the only allowed run; empty for any
+ * @param definition a prefix of the digest of the only allowed run; empty to allow any run
  * @param samples the minimum number of samples that an agent must have, and use in a round, for
  *     secure aggregation without differential privacy
  * @param limit the owner's total privacy budget; empty until the owner has answered
- * @param countingRuns ids of the runs that may collect histograms of the same samples again, once
- *     each, without spending privacy budget; empty if the options set no such restriction
+ * @param countingRuns the ids of the runs that may each repeat histograms of the same samples once,
+ *     without spending privacy budget; empty if the options do not restrict repeats
  */
 public record Terms(
     Peers peers,
@@ -38,21 +40,23 @@ public record Terms(
   public static final Terms TRIAL =
       new Terms(new Anybody(), true, Weights.ANY, true, Optional.of(PrivacyBudget.Limit.NONE));
 
-  /** With whom the owner trains. */
+  /** How the other organisations ("partners") in a run are approved. */
   public sealed interface Peers {}
 
   /** The owner of this partner is asked about each new set of partners, and about preprocessing. */
   public record Asked(String partner) implements Peers {}
 
   /**
-   * The fixed answer of an owner who cannot be asked: exactly these partners.
+   * A fixed list of allowed partners, for an unattended service.
    *
-   * @param quorum the fewest partners in a sum without differential privacy
-   * @param keepers partners that must run a keeper
+   * @param quorum the minimum number of partners whose updates a sum must contain, if the run has
+   *     no differential privacy
+   * @param keepers the partners that must run a keeper, the service that helps to unmask the sums
+   *     of secure aggregation
    */
   public record Listed(Set<Partner> partners, int quorum, List<String> keepers) implements Peers {
 
-    /** Takes public keys by name. */
+    /** Creates the list from a map of partner names to public keys. */
     public static Listed of(Map<String, ByteBuffer> keys, int quorum, List<String> keepers) {
       return new Listed(
           keys.entrySet().stream()
@@ -77,7 +81,9 @@ public record Terms(
     ANY
   }
 
-  /** Terms for any definition, with the default minimum number of samples. */
+  /**
+   * Creates terms that are not restricted to one run, with the default minimum number of samples.
+   */
   public Terms(
       Peers peers,
       boolean allowsOpenRuns,
@@ -105,7 +111,10 @@ public record Terms(
     return limit.filter(PrivacyBudget.Limit::always).isPresent();
   }
 
-  /** Whether the owner leaves the checks of a run to the keepers of other partners. */
+  /**
+   * Whether an interactive owner has no keeper in a run with secure aggregation, and so must trust
+   * the other partners' keepers.
+   */
   boolean reliesOnOthers(TrainingPlan run) {
     return run.isPrivate()
         && peers instanceof Asked(String partner)

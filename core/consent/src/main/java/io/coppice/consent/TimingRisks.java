@@ -13,9 +13,12 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
- * Finds settings that open a timing side channel, which differential privacy does not cover. A run
- * could turn one person's values into subnormal floats, which are slow, and a large network
- * multiplies the delay. The checks ignore the data, because the operator sees who objects.
+ * Finds settings that open a timing side channel, which differential privacy does not cover. A
+ * malicious run could scale one person's values to subnormal floats, which are slow to compute
+ * with. The agent's response time would then reveal that person, especially with a large network.
+ *
+ * <p>The checks look only at settings, because a refusal that depended on the data would itself
+ * leak information.
  */
 final class TimingRisks {
 
@@ -23,8 +26,8 @@ final class TimingRisks {
   private static final Set<String> OTHER_NETWORKS = Set.of("mlp", "lenet5", "tiny");
 
   /**
-   * The smallest usual non-zero input: far above the subnormal floats, but below the rounding error
-   * of a centred column's mean.
+   * The smallest non-zero input magnitude that is accepted. It is far above the subnormal range,
+   * yet admits a centred column whose mean is non-zero only through rounding.
    */
   private static final double MIN_INPUT = 1e-22;
 
@@ -36,18 +39,20 @@ final class TimingRisks {
   private static final double MAX_FACTOR = 1e15;
 
   /**
-   * A lower server learning rate risks subnormal values, because privacy noise keeps weights at
-   * about the size of one step. That holds with or without weight decay, since biases start at
-   * zero.
+   * The smallest accepted server learning rate. Privacy noise keeps weights at about the size of
+   * one step or above, so only tiny steps risk subnormal values. The limit also applies without
+   * weight decay, because biases start at zero.
    */
   private static final double MIN_SERVER_RATE = 1e-7;
 
   private TimingRisks() {}
 
   /**
-   * The keys of a run's unusual settings; none for statistics.
+   * Returns the keys of the settings that pose a timing risk; empty if the run has no known layers,
+   * as when it only collects statistics.
    *
-   * @param continuesAgreed whether it provably has the network and scaling of an agreed run
+   * @param continuesAgreed whether the run verifiably inherits its network and scaling from a run
+   *     that the data owner consented to
    */
   static List<String> settings(TrainingPlan run, boolean continuesAgreed) {
     List<String> keys = new ArrayList<>();

@@ -21,7 +21,10 @@ public final class VerifiedLinks {
   enum Verdict {
     HOLDS,
     WRONG,
-    /** Evidence is missing. The link is checked again, because the records may still come. */
+    /**
+     * Records needed for the proof are missing from Kafka. The link is checked again next time,
+     * because they may still arrive.
+     */
     GAP
   }
 
@@ -35,7 +38,10 @@ public final class VerifiedLinks {
   private final Map<String, Verdict> verdicts = new HashMap<>();
 
   /**
-   * @param home stores the verified links, so that they survive a restart
+   * Creates the cache.
+   *
+   * @param home the directory in which verified links survive a restart; empty to keep them only in
+   *     memory
    */
   VerifiedLinks(Optional<PartnerHome> home) {
     this.home = home;
