@@ -24,8 +24,8 @@ final class DailyExport {
   private Instant due = Instant.MIN;
 
   /**
-   * The file's modification time after the last attempt. A file that was deleted or restored is
-   * renewed.
+   * The export file's modification time after the last attempt. If the time changes, somebody has
+   * deleted or replaced the file, so it is exported again.
    */
   private long modified;
 
@@ -52,7 +52,8 @@ final class DailyExport {
   }
 
   Outcome renew() throws InterruptedException {
-    due = Instant.now().plus(AFTER_FAILURE); // also if it throws
+    // Set first, so that an exception also delays the retry.
+    due = Instant.now().plus(AFTER_FAILURE);
     try {
       Outcome outcome = export.renew(say);
       if (outcome.failure().isEmpty()) {

@@ -7,11 +7,15 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Writes a partner's table from another system, such as a Kafka topic. */
+/**
+ * Copies a partner's tabular data from another system, such as a Kafka topic, into a local file.
+ */
 public interface Export {
 
   /**
-   * @param failure why the file was not replaced
+   * The result of an attempt to refresh the file.
+   *
+   * @param failure why the file was not replaced; empty on success
    * @param isOutdated whether the other system has newer data, so that the previous file must not
    *     be used. After a mere outage, that file is still the newest export
    */
@@ -25,6 +29,9 @@ public interface Export {
 
   Path file();
 
-  /** Replaces the file atomically, or says why it cannot. It may delete an outdated file. */
+  /**
+   * Replaces the file atomically with fresh data, or returns the reason why that failed. A failed
+   * attempt may delete the previous file if it is outdated.
+   */
   Outcome renew(Consumer<Diagnostic> say) throws InterruptedException;
 }

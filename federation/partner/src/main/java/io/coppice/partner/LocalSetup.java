@@ -13,8 +13,9 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * What a partner prepares on its own machine before it contacts the relay. It trains either with
- * the owner's {@code trainer}, or on {@code data} from files, which an {@code export} may renew.
+ * What a partner prepares on its own machine before it contacts the relay (the HTTPS gateway to
+ * Kafka). The partner trains either with the owner's {@code trainer}, or on {@code data} from
+ * files, which an {@code export} may renew.
  */
 record LocalSetup(
     PartnerHome home,
@@ -25,7 +26,9 @@ record LocalSetup(
     Optional<LocalDataSource> data,
     Optional<DailyExport> export) {
 
-  /** Reads no data. Without a trainer, continue with {@link #withData}. */
+  /**
+   * Creates a setup without reading any data. If there is no trainer, call {@link #withData} next.
+   */
   static LocalSetup of(
       PartnerHome home, OwnerMessages owner, Optional<Trainer> trainer, boolean allowsOpenRuns) {
     return new LocalSetup(
@@ -40,7 +43,8 @@ record LocalSetup(
 
   /**
    * Reads the data, by default from the path of the last start. A partner that has taken part
-   * before starts even if they are unreadable, because the other partners need its keeper.
+   * before starts even if they are unreadable, because the other partners need its keeper, the
+   * service that helps to unmask the sums of secure aggregation.
    */
   LocalSetup withData(Optional<Path> given, Optional<DailyExport> export)
       throws InterruptedException {
@@ -68,7 +72,7 @@ record LocalSetup(
     Path pulled = home.file(PartnerHome.SNAPSHOT).toAbsolutePath().normalize();
     if (home.data().equals(Optional.of(pulled))
         && !pulled.startsWith(path.toAbsolutePath().normalize())) {
-      home.deletePulledRows(); // erasures in the former source topic would no longer reach them
+      home.deletePulledRows(); // this copy would miss later deletions in its source topic
     }
     home.remember(path);
     data.usable().ifPresent(this::warmUp);
@@ -100,11 +104,11 @@ record LocalSetup(
   }
 
   private void warmUp(Dataset data) {
-    boolean forImages = data.height() * data.width() > 1; // signals need the same kernels
+    boolean forImages = data.height() * data.width() > 1; // time series use convolutions, too
     if (ownsProcess()) {
       device.warmUp(forImages);
     } else {
-      WarmUp.ahead(forImages); // keeps the kernels of the host program's other networks
+      WarmUp.ahead(forImages); // does not switch the kernels that the host program is using
     }
   }
 }

@@ -15,12 +15,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports a partner's terms for differential privacy to the relay, so that {@code run start} can
- * choose an epsilon that the partner accepts.
+ * Reports whether a partner requires differential privacy, and how much privacy budget it has.
+ * These terms go to the operator's server (the relay), so that {@code run start} can choose an
+ * epsilon that the partner accepts.
  */
 final class NoiseTermsReporter {
 
-  /** All that the terms depend on. Comparing it avoids reading the budget's file, which grows. */
+  /**
+   * The values that the terms depend on. While they are unchanged, the growing file that tracks the
+   * privacy budget need not be read again.
+   */
   private record Inputs(
       NoiseTerms.Need need,
       Optional<PrivacyBudget.Limit> limit,
@@ -35,7 +39,7 @@ final class NoiseTermsReporter {
   private final EventLog log;
   private final Optional<LocalDataSource> data;
 
-  /** Null if the relay may lack the current terms. */
+  /** The last report; null if the terms must be sent again, because the relay may lack them. */
   private volatile @Nullable Report last;
 
   NoiseTermsReporter(
@@ -66,7 +70,7 @@ final class NoiseTermsReporter {
     } catch (RelayException e) {
       reportAgain();
     } catch (RefusedException | UserError e) {
-      // The budget's file is damaged or unreadable. The agent says so when a run needs it.
+      // The privacy budget file is damaged or unreadable. That is reported when a run needs it.
     }
   }
 

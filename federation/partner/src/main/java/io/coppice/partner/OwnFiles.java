@@ -28,8 +28,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Supplies the agent with the owner's data files, and reloads them when they change. Before a run
- * uses them, it tells the owner what the run does, and warns about suspicious labels.
+ * Supplies the agent (the partner's training client) with the owner's data files, and reloads them
+ * when they change. Before a run uses them, it tells the owner what the run does, and warns about
+ * suspicious labels.
  */
 final class OwnFiles implements PartnerData {
 
@@ -42,11 +43,14 @@ final class OwnFiles implements PartnerData {
   private final Consumer<List<String>> rejoin;
   private final LocalBaseline baseline;
 
-  /** The subjects of the messages since the data last changed, so that none is repeated. */
+  /** Identifies the messages shown since the data last changed, so that none is repeated. */
   private final Set<Object> told = ConcurrentHashMap.newKeySet();
 
   /**
-   * @param rejoin called when the data have changed, see {@link AgentService#rejoin}
+   * Creates the supplier for the data in {@code setup}.
+   *
+   * @param rejoin restarts the agent's unfinished runs after the data have changed. It receives the
+   *     ids of the runs to skip, because they already have the new data
    */
   OwnFiles(
       LocalSetup setup, EventLog log, BooleanSupplier isWithdrawn, Consumer<List<String>> rejoin) {
@@ -78,7 +82,7 @@ final class OwnFiles implements PartnerData {
 
   private void takeNewData() {
     if (isWithdrawn.getAsBoolean() || home.hasWithdrawn()) {
-      home.deletePulledRows(); // also those of a pull that was under way
+      home.deletePulledRows(); // an export may have finished after consent was withdrawn
       data.forget();
       baseline.onNewSamples();
       return;
@@ -113,7 +117,7 @@ final class OwnFiles implements PartnerData {
     if (data.refreshForRun()) { // the next periodic check may be minutes away
       onNewData(List.of(run.id()));
     }
-    setup.openNoiseQuestion(); // there may have been no data at start-up
+    setup.openNoiseQuestion(); // needed if the data were unreadable at start-up
     MappingAdvice.onUnknownClasses(data.newest(), run.dataSpec())
         .ifPresent(
             advice ->
@@ -140,7 +144,8 @@ final class OwnFiles implements PartnerData {
     if (run.hasDifferentialPrivacy()) {
       owner.detail(
           String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise()));
-      // Now, because the earlier run may be archived as soon as this one ends.
+      // Verify the initial weights now, because the run that produced them may be archived as soon
+      // as this one ends.
       new Provenance(home, log)
           .doubt(run)
           .map(

@@ -12,8 +12,8 @@ import java.util.function.Consumer;
 import org.slf4j.LoggerFactory;
 
 /**
- * Passes events to the listener, one at a time. Important ones also go into the news file, for an
- * owner who was not watching. Thread-safe.
+ * Passes events to the listener, one at a time. The latest important ones are also saved in {@link
+ * PartnerHome#NEWS}, so that the data's owner can read them later. Thread-safe.
  */
 final class OwnerMessages implements Notifier {
 
@@ -28,7 +28,10 @@ final class OwnerMessages implements Notifier {
     this.listener = listener;
   }
 
-  /** Call it after start-up, whose messages repeat each time and would displace the real news. */
+  /**
+   * Starts saving important events. Call it after start-up, because the file keeps only a few
+   * lines, and the routine start-up messages would displace them.
+   */
   void startKeepingNews() {
     keepsNews = true;
   }
@@ -38,7 +41,7 @@ final class OwnerMessages implements Notifier {
     tell(new PartnerEvent.Notice(line));
   }
 
-  /** Tells something that matters only now, and so stays out of the news file. */
+  /** Passes a transient message to the listener without saving it. */
   synchronized void mention(String line) {
     listener.accept(new PartnerEvent.Notice(line));
   }

@@ -3,7 +3,7 @@ package io.coppice.partner;
 import io.coppice.common.Diagnostic;
 
 /**
- * What happens at a {@link PartnerNode}. Events stay on this machine, and may describe its data.
+ * A status event of a {@link PartnerNode}. Events stay on this machine, and may describe its data.
  */
 public sealed interface PartnerEvent {
 
@@ -15,12 +15,15 @@ public sealed interface PartnerEvent {
     return Diagnostic.info(text());
   }
 
-  /** Whether the owner should read it. {@code coppice join} shows the rest only with --verbose. */
+  /**
+   * Whether the data's owner should read this event. {@code coppice join} shows unimportant events
+   * only with {@code --verbose}.
+   */
   default boolean isImportant() {
     return this instanceof Problem || this instanceof Notice;
   }
 
-  /** The partner has joined a run, and catches up with its model. */
+  /** The partner has joined a run, and is loading the run's current model before it trains. */
   record Joined(String run) implements PartnerEvent {
     @Override
     public String text() {
@@ -36,7 +39,7 @@ public sealed interface PartnerEvent {
     }
   }
 
-  /** A run has ended. Its model follows once it is verified: {@link PartnerNode#awaitModel}. */
+  /** A run has ended. Use {@link PartnerNode#awaitModel} to wait until its model is verified. */
   record Finished(String run) implements PartnerEvent {
     @Override
     public String text() {
@@ -65,6 +68,6 @@ public sealed interface PartnerEvent {
     }
   }
 
-  /** What needs no attention, such as the memory of a run or the progress of a download. */
+  /** Information that needs no action, such as a run's memory use or the progress of a download. */
   record Detail(String text) implements PartnerEvent {}
 }

@@ -52,8 +52,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * One partner of a coalition in this process: agent, keeper, consent and models. It is what {@code
- * coppice join} runs, and the two can use the same directory in turn. Thread-safe.
+ * Runs one partner, an organisation that takes part in federated training, in this process. {@code
+ * coppice join} runs the same code, so the two can use the same directory in turn. Thread-safe.
+ *
+ * <p>The node's <em>agent</em> trains, and its <em>keeper</em> helps to unmask the sums of secure
+ * aggregation. Both reach Kafka (the <em>log</em>) through an HTTPS <em>relay</em>. The
+ * <em>operator</em> hosts the relay and starts runs, and the data's <em>owner</em> consents to
+ * them.
  *
  * {@snippet :
  * try (PartnerNode node =
@@ -65,9 +70,9 @@ import org.slf4j.LoggerFactory;
 public final class PartnerNode implements AutoCloseable {
 
   /*
-   * The file follows a partner's life. The builder locks the directory, reads the data, connects to
-   * the relay, and waits for the owner's consent. Then takePart starts the threads that follow the
-   * runs and ask further questions. The caller awaits a result, and closes the node.
+   * The members are in lifecycle order. The builder locks the directory, reads the data, connects
+   * to the relay, and waits for the owner's consent. Then takePart starts the threads that follow
+   * the runs and ask further questions. The caller awaits a result, and closes the node.
    */
 
   private static final Duration LOOK = Duration.ofMillis(500);
@@ -89,28 +94,33 @@ public final class PartnerNode implements AutoCloseable {
   private final Optional<OwnFiles> files;
 
   /**
-   * Whether the first check for a rolled-back log is done, so that agent and keeper have started.
+   * Whether agent and keeper have started. They wait until the {@link RollbackDetector} has checked
+   * whether the log has lost records, as it does when a backup is restored.
    */
   private volatile boolean isCompared;
 
   /** Whether the owner has withdrawn consent, as of the last poll. */
   private volatile boolean isWithdrawn;
 
-  /** Null until the partner takes part. */
+  /** Watches the log for rollbacks; null until {@link #takePart} is called. */
   private volatile @Nullable RollbackDetector detector;
 
   /** The relay's refusal after the operator has revoked the invitation; null until then. */
   private volatile @Nullable RelayException dismissal;
 
   /**
-   * What a partner has once the relay has accepted it.
+   * The services that are available once the relay has accepted the invitation.
    *
-   * @param reconnect redeems the invitation again, which renews the voucher for the agent's key
+   * @param reconnect presents the invitation again. That renews the {@link Voucher}, the partner's
+   *     signature on its agent's key
    */
   private record Connection(
       EventLog log, Supplier<EventLog> reconnect, NoiseTermsReporter terms, Questions questions) {}
 
-  /** Prepares a {@link PartnerNode}. Not thread-safe. */
+  /**
+   * Prepares a {@link PartnerNode}. Settings described as "remembered" are stored in the partner's
+   * directory, and also apply to later starts. Not thread-safe.
+   */
   public static final class Builder {
 
     private final Invitation invitation;
@@ -134,7 +144,7 @@ public final class PartnerNode implements AutoCloseable {
 
     /**
      * Sets the partner's samples: a file or directory, which is read again when it changes.
-     * Default: that of the last start.
+     * Default: the path that was used at the last start.
      */
     public Builder data(Path path) {
       data = Optional.of(path);
@@ -142,7 +152,10 @@ public final class PartnerNode implements AutoCloseable {
       return this;
     }
 
-    /** For Coppice's own commands: takes an export, and renews it at the start and once a day. */
+    /**
+     * Takes the samples from an export, which is refreshed at start-up and once a day. This method
+     * is meant only for Coppice's own commands.
+     */
     public Builder data(Export source) {
       data = Optional.of(source.file());
       export = Optional.of(source);
@@ -159,8 +172,9 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Lets a trainer also join runs in which everybody can read its updates. Default: no. With
-     * {@link #data}, passing {@code true} makes {@link #start} fail.
+     * Lets a trainer also join runs without secure aggregation, in which every reader of the log
+     * sees its updates. Default: no. With {@link #data}, passing {@code true} makes {@link #start}
+     * fail.
      */
     public Builder openRuns(boolean allowed) {
       allowsOpenRuns = allowed;
@@ -168,8 +182,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Sets who answers for the owner. The first start in a directory needs one. Default: {@link
-     * Approver#NOBODY}.
+     * Sets the callback that answers consent questions. It is required at the first start in a
+     * directory. Default: {@link Approver#NOBODY}.
      */
     public Builder approver(Approver owner) {
       approver = owner;
@@ -177,7 +191,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Gets the events one at a time, from any thread, and must not block. Default: they are logged.
+     * Sets the listener for status events. It is called from any thread, one event at a time, and
+     * must not block. Default: the events are logged.
      */
     public Builder listener(Consumer<PartnerEvent> events) {
       listener = events;
@@ -195,11 +210,12 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Limits what all runs with differential privacy together reveal about one person. It is
-     * remembered.
+     * Sets the privacy budget: the total epsilon per person over all runs with differential
+     * privacy. It is remembered.
      *
-     * @param limit such as {@code 8}. {@code 8 always} also {@linkplain #requireNoise requires
-     *     noise}, and {@code none} makes it optional
+     * @param limit a number, such as {@code 8}. {@code 8 always} also {@linkplain #requireNoise
+     *     requires differential privacy}. {@code none} removes the limit, and makes differential
+     *     privacy optional
      * @throws IllegalArgumentException for any other text
      */
     public Builder maxEpsilon(String limit) {
@@ -209,8 +225,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Whether runs need differential privacy. It is remembered. Default: the owner of a table is
-     * asked; other data need none.
+     * Sets whether runs must use differential privacy. It is remembered. By default, the owner is
+     * asked if the data are tabular; for other data, differential privacy is optional.
      */
     public Builder requireNoise(boolean isRequired) {
       requiresNoise = Optional.of(isRequired);
@@ -218,9 +234,9 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Whether the operator may choose weights and settings without a question. Without differential
-     * privacy, crafted ones can make the summed updates reveal whole rows. It is remembered.
-     * Default: no.
+     * Sets whether the operator may choose initial weights and training settings without the owner
+     * being asked. Without differential privacy, malicious choices can make the summed updates
+     * reveal whole rows. The setting is remembered. Default: no.
      */
     public Builder trustOperator(boolean isTrusted) {
       trustsOperator = Optional.of(isTrusted);
@@ -234,8 +250,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Reads the data, waits for the relay, and takes part until it is closed. The first start also
-     * waits for the other partners and for the approver.
+     * Reads the data, waits for the relay, and returns a node that takes part in runs until it is
+     * closed. The first start also waits for the other partners and for the approver.
      *
      * @throws UserError if data or directory are unusable, the directory is in use, or the owner
      *     does not agree
@@ -251,7 +267,7 @@ public final class PartnerNode implements AutoCloseable {
      * same directory, it picks up the answers. If none is, this method waits and fails like {@link
      * #start}.
      *
-     * @return whether a run or a newcomer needed an answer
+     * @return whether a run or a new partner needed an answer
      */
     public boolean answerQuestions() throws InterruptedException {
       if (home.hasConsented() && home.isInUse()) {
@@ -356,7 +372,8 @@ public final class PartnerNode implements AutoCloseable {
    * Reads an invitation, but touches neither the directory nor the relay yet.
    *
    * @param invitation the file from the operator
-   * @param directory keeps key, answers and models; it is created, and closed to other users
+   * @param directory where the partner stores its key, the owner's answers and the models. At
+   *     start-up, it is created and made inaccessible to other users
    * @throws UserError if the file is not an invitation
    */
   public static Builder builder(Path invitation, Path directory) {
@@ -399,9 +416,11 @@ public final class PartnerNode implements AutoCloseable {
     owner.startKeepingNews();
   }
 
-  /** Starts keeper and agent once the log is checked for a rollback, and again after each one. */
+  /**
+   * Starts keeper and agent once the log is checked for a rollback, and again after each rollback.
+   */
   private void startOver() {
-    relay.terms().reportAgain(); // a relay that was restored from a backup has older terms
+    relay.terms().reportAgain(); // a restored relay may have outdated privacy terms
     keeper.startOver();
     agent.startOver();
     isCompared = true;
@@ -412,7 +431,8 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /**
-   * Tells the owner what is new about the runs, and lets the agent reconsider them after an answer.
+   * Reports changes in the runs' status to the owner. When consent or the privacy budget changes,
+   * it lets the agent reconsider the runs that it has refused.
    */
   private final class RunWatcher implements Runnable {
 
@@ -488,8 +508,8 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /**
-   * The unfinished runs, including those that have no keeper of this partner, or wait for an
-   * answer.
+   * The ids of the unfinished runs. They include runs that do not use this partner's keeper, and
+   * runs that wait for the owner's consent.
    */
   private Set<String> openRuns() {
     var phases = agent.phases();
@@ -508,12 +528,17 @@ public final class PartnerNode implements AutoCloseable {
       Set<ConsentPolicy.RaisedQuestion> raised,
       Optional<Boolean> describesNoPeople) {}
 
-  /** Looks for questions only when something has changed, because that takes several requests. */
+  /**
+   * Asks the owner new consent questions. Finding them takes several requests to the relay, so it
+   * looks only when the {@link QuestionCauses} have changed.
+   */
   private final class QuestionWatcher implements Runnable {
 
     private @Nullable QuestionCauses askedAbout;
 
-    /** Caches the relay's list of partners until {@link RelayTransport#news} moves on. */
+    /**
+     * Caches the relay's list of partners until the counter {@link RelayTransport#news} changes.
+     */
     private List<String> invited = List.of();
 
     private long invitedAt = -1;
@@ -569,10 +594,10 @@ public final class PartnerNode implements AutoCloseable {
 
   /**
    * Waits until a run has ended, and its model is checked and stored. The run need not exist yet.
-   * While the owner has not agreed to its partners and keepers, this keeps waiting.
+   * While the owner has not agreed to the run's partners and keepers, this keeps waiting.
    *
    * @return the ONNX file, even if a better model stays the current one
-   * @throws UserError if the run gives this partner no verified model, or the partner ends before.
+   * @throws UserError if the run gives this partner no verified model, or the node is closed first.
    *     Also if the id is malformed, or the partner has a trainer
    */
   public Path awaitModel(String runId) throws InterruptedException {
@@ -600,9 +625,10 @@ public final class PartnerNode implements AutoCloseable {
   /**
    * Waits until a run has ended, and no other run needs this partner. The run need not exist yet.
    *
-   * @return the verified parameters after its last round, as a vector of {@link Trainer}
+   * @return the verified parameters after the run's last round, flattened as described in {@link
+   *     Trainer}
    * @throws UserError if there is no trainer, it cannot take part, the run gives no verified model,
-   *     or the partner ends before
+   *     or the node is closed first
    */
   public float[] awaitParameters(String runId) throws InterruptedException {
     return awaitParameters(Optional.of(runId), (_, _) -> {});
@@ -611,8 +637,9 @@ public final class PartnerNode implements AutoCloseable {
   /**
    * Like {@link #awaitParameters(String)}, for a caller that may not want to wait for other runs.
    *
-   * @param runId empty for the run that finishes first
-   * @param early gets its id and parameters in this thread, as soon as they are verified
+   * @param runId the run to wait for; empty for whichever finishes first
+   * @param early receives the run's id and parameters in the calling thread as soon as they are
+   *     verified, which may be long before this method returns
    */
   public float[] awaitParameters(Optional<String> runId, BiConsumer<String, float[]> early)
       throws InterruptedException {
@@ -657,7 +684,7 @@ public final class PartnerNode implements AutoCloseable {
     agent.close();
     keeper.close();
     Failures.closeQuietly(detector, "the rollback detector");
-    // At a second call, the transport may belong to the next node in this directory.
+    // Release only once, because a newer node in this directory may be using the transport by now.
     if (!isReleased.getAndSet(true)) {
       RelayTransport.release(log.cluster());
     }

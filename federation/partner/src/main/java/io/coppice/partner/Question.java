@@ -5,7 +5,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** What only the owner of the data can decide. Each question takes a yes or a no. */
+/**
+ * A yes-or-no consent question for the owner of a partner's data. Partners are the organisations
+ * that train together, and the operator is the party that hosts and starts their training runs.
+ */
 public sealed interface Question {
 
   /**
@@ -17,19 +20,21 @@ public sealed interface Question {
   record KeyCheck(List<Key> partners, List<Key> former) implements Question {
 
     /**
-     * @param words the fingerprint of a partner's public key
+     * One partner's key, to be compared on the phone.
+     *
+     * @param words the fingerprint of the public key, spelled as words
      * @param isReadHere whether this owner can vouch for the key, and so reads it out to the others
      */
     public record Key(String partner, String words, boolean isReadHere) {}
   }
 
   /**
-   * At the first start: does the owner train with these partners, under secure aggregation? Without
-   * a {@code Trainer}, a yes also covers summed validation metrics, and the default settings for
-   * tables.
+   * At the first start: does the owner agree to train with these partners, under secure
+   * aggregation? Unless it has its own {@code Trainer}, the owner also agrees to share summed
+   * validation metrics, and to the default training settings for tabular data.
    *
-   * @param limit the epsilon of all runs together; 0 if the first run with differential privacy
-   *     will ask for one
+   * @param limit the maximum total epsilon of all runs; 0 if the owner will be asked at the first
+   *     run with differential privacy
    * @param trustsOperator whether runs without differential privacy may have any settings and
    *     weights
    * @param hasTrainer whether the owner's own code reads the data
@@ -42,36 +47,41 @@ public sealed interface Question {
       boolean hasTrainer)
       implements Question {}
 
-  /** After a withdrawal: may runs use the data again, as the owner had agreed before? */
+  /**
+   * After the owner has withdrawn consent: may runs use the data again, as the owner had agreed
+   * before?
+   */
   record Renewal() implements Question {}
 
   /**
-   * For the owner of a table, at the first start: do runs need differential privacy? Yes is the
-   * safe answer. After a no, readers of the log may rebuild rows.
+   * At the first start with tabular data: must runs use differential privacy? Yes is the safe
+   * answer. Otherwise the operator and the other partners may reconstruct rows from the summed
+   * updates.
    */
   record Noise() implements Question {}
 
   /**
-   * Does the owner confirm {@code people: none} in its data.yaml, which it may have copied from
-   * somebody else? Runs without differential privacy may then reveal the data of single machines.
+   * Does the owner confirm that its rows describe no people? Its data.yaml says {@code people:
+   * none}, but may have been copied from somebody else. Once confirmed, runs without differential
+   * privacy may reveal the data of a single source, such as one machine's sensor readings.
    */
   record NoPeople() implements Question {}
 
   /**
-   * For the owner of a trainer, at the first start: may the operator bring the initial weights, and
-   * choose the settings? Without differential privacy, crafted ones can make the summed updates
-   * reveal samples.
+   * At the first start with a custom {@code Trainer}: may the operator supply the initial weights,
+   * and choose the settings? Without differential privacy, malicious choices can make the summed
+   * updates reveal samples.
    */
   record OperatorWeights() implements Question {}
 
   /**
    * Does the owner take part in this run, which has no differential privacy?
    *
-   * @param isStatistics whether it has only the noisy histograms before such a run. A yes then also
-   *     covers one training with the default settings
-   * @param concerns why it needs a yes
-   * @param settings those that differ from the defaults, such as {@code training.batch 5000}
-   * @param preprocessing present if a yes also covers a new one
+   * @param isStatistics whether the run only collects noisy histograms to prepare such a training
+   *     run. The consent then also covers one training run with the default settings
+   * @param concerns the reasons why the run needs explicit consent
+   * @param settings the settings that differ from the defaults, such as {@code training.batch 5000}
+   * @param preprocessing the run's new preprocessing, if the owner is asked to approve that too
    */
   record Recipe(
       String run,
@@ -86,7 +96,7 @@ public sealed interface Question {
    * one person's data, and differential privacy does not hide the response time.
    *
    * @param hasUnverifiedWeights whether the operator may have chosen the initial weights
-   * @param settings the keys of those with unusual values, such as {@code model.network}
+   * @param settings the names of the settings with unusual values, such as {@code model.network}
    */
   record Network(String run, boolean hasUnverifiedWeights, List<String> settings)
       implements Question {}
@@ -94,18 +104,18 @@ public sealed interface Question {
   /**
    * Does the owner raise its limit for epsilon, so that this run fits into the privacy budget?
    *
-   * @param limit for all runs together; 0 if the owner has allowed none so far
-   * @param needed the new limit
+   * @param limit the current limit on the total epsilon of all runs; 0 if none has been agreed yet
+   * @param needed the limit that would admit this run
    */
   record Limit(String run, double limit, double needed) implements Question {}
 
   /**
    * Does the owner train with exactly these partners?
    *
-   * @param differences for each earlier set, the partners whose data a comparison of sums would
-   *     show
-   * @param keys present if a yes also confirms new keys
-   * @param returning partners whose keys were withdrawn, and are back
+   * @param differences for each set of partners agreed earlier, the partners who were added or
+   *     removed. Comparing the two sets' summed updates would expose their contribution
+   * @param keys the new key fingerprints, if the owner is asked to confirm those too
+   * @param returning the partners whose keys were withdrawn earlier, but are listed again
    */
   record NewPartners(
       List<String> partners,
@@ -115,16 +125,18 @@ public sealed interface Question {
       implements Question {}
 
   /**
-   * Does the owner, who runs no keeper in this run, trust those of other partners? Keepers hold the
-   * secrets of secure aggregation, so all of them together could read its updates.
+   * Does the owner trust this run's keepers, although it is not one of them? Keepers are the
+   * partners who hold the secrets of secure aggregation. If all of them collude, they can read the
+   * owner's updates.
    */
   record Keepers(String run, List<String> keepers) implements Question {}
 
   /**
-   * May a run turn the data into inputs in a new way? Each way lets the operator learn more.
+   * May a run preprocess the data in a new way? Each new preprocessing lets the operator learn more
+   * about the same data.
    *
-   * @param changes against the most similar preprocessing that the owner has agreed to
-   * @param file describes all of it
+   * @param changes the differences from the most similar preprocessing that the owner has agreed to
+   * @param file the file that describes the whole preprocessing
    */
   record Preprocessing(String run, List<String> changes, Path file) implements Question {}
 }

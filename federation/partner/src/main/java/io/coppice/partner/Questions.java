@@ -39,7 +39,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Puts the open decisions to the owner, and stores the answers. Used by one thread at a time. */
+/**
+ * Asks the data's owner the pending consent questions, and stores the answers. Used by one thread
+ * at a time.
+ */
 final class Questions {
 
   private static final String KEPT =
@@ -62,7 +65,7 @@ final class Questions {
   private final Approver approver;
   private final Consumer<String> say;
 
-  /** The subjects of all questions so far. A "no" counts until the next start. */
+  /** Identifies the questions asked so far, so that none is repeated until the partner restarts. */
   private final Set<List<?>> asked = new HashSet<>();
 
   /**
@@ -81,10 +84,10 @@ final class Questions {
   }
 
   /**
-   * Asks the owner of a table once whether runs need differential privacy. It needs no connection,
-   * so a new partner has answered before the operator can start a run with it.
+   * Asks the owner of tabular data once whether runs need differential privacy. It needs no
+   * connection, so a new partner has answered before the operator can start a run with it.
    *
-   * @return whether there was a question
+   * @return whether the question was asked
    */
   static boolean askNoise(PartnerHome home, Approver approver, Consumer<String> say) {
     if (home.noise() != NoiseTerms.Need.UNANSWERED) {
@@ -106,7 +109,10 @@ final class Questions {
     }
   }
 
-  /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
+  /**
+   * Waits for the other partners, and asks for the consent that a new partner must give before it
+   * takes part. Questions that were settled at an earlier start are skipped.
+   */
   void askFirst(boolean allowsOpenRuns, boolean hasTrainer) throws InterruptedException {
     if (!home.hasConsented()) {
       Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS);
@@ -116,7 +122,7 @@ final class Questions {
             "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
       }
       Terms terms = consent.state().terms();
-      // A trainer needs the operator's weights.
+      // A custom trainer always starts from weights that the operator supplies, so it needs trust.
       boolean trusts = hasTrainer || terms.trustsRecipes();
       if (!isYes(
           new Question.Participation(
@@ -164,9 +170,9 @@ final class Questions {
   }
 
   /**
-   * Asks what these runs wait for, and about newcomers.
+   * Asks the questions that block these runs, and whether the owner accepts newly joined partners.
    *
-   * @return whether there was a question
+   * @return whether any question was asked
    */
   boolean askAbout(List<TrainingPlan> runs) {
     int before = asked.size();
@@ -190,7 +196,8 @@ final class Questions {
         askPartners(run.partners());
       }
     }
-    // A new partner phones the others before its first run, so they need its key's fingerprint now.
+    // A new partner compares key fingerprints with the others by phone before its first run. So
+    // show its fingerprint now, even if no run includes it yet.
     joined(invited(), DefinitionRules.MIN_PARTNERS)
         .filter(all -> !areKnown(all))
         .ifPresent(this::askPartners);
@@ -245,7 +252,7 @@ final class Questions {
         yes -> {
           if (yes) {
             agree(partners, former);
-          } else if (!home.sets().isAgreed(partners)) { // unless another terminal was faster
+          } else if (!home.sets().isAgreed(partners)) { // another process may have stored consent
             consent.remember(Word.NO, partners);
           }
         });
@@ -256,7 +263,7 @@ final class Questions {
         List.of(Subject.KEEPERS, keepers),
         new Question.Keepers(run.id(), names(keepers)),
         yes -> {
-          if (!home.sets().toKeepers(keepers).orElse(false)) { // unless another terminal was faster
+          if (!home.sets().toKeepers(keepers).orElse(false)) { // keep consent from another process
             consent.remember(yes ? Word.RELY : Word.DISTRUST, keepers);
           }
         });
@@ -311,7 +318,7 @@ final class Questions {
         yes -> {
           if (!yes) {
             consent.rememberRun(run, false);
-          } else if (limit() < needed) { // unless another terminal has allowed more
+          } else if (limit() < needed) { // another process may have raised the limit meanwhile
             home.rememberLimit(neededLimit);
           }
         });
@@ -378,12 +385,14 @@ final class Questions {
     return all.stream().anyMatch(plan -> lineage.contains(plan.id()) && !areKnown(plan.partners()));
   }
 
-  /** A line for each partner. Those who have not joined have only a name. */
+  /** Fetches one line per invited partner: its name, followed by its key once it has joined. */
   List<String> invited() {
     return RelayTransport.of(log.cluster()).partners().lines().toList();
   }
 
-  /** All invited partners; empty until all have joined, and they are at least {@code least}. */
+  /**
+   * All invited partners; empty if one has not joined yet, or there are fewer than {@code least}.
+   */
   private Optional<Set<Partner>> joined(List<String> invited, int least) {
     return Optional.of(PartnerSets.joined(invited))
         .filter(all -> all.size() >= Math.max(invited.size(), least));

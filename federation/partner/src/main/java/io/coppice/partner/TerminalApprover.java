@@ -13,18 +13,23 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Asks a person in the words of {@code coppice join}, and reads the answers line by line. */
+/** Prints the consent questions of {@code coppice join}, and reads the answers line by line. */
 public final class TerminalApprover implements Approver {
 
-  /** Characters of a line in a question. A column may have thousands of categories. */
+  /**
+   * Longer lines about preprocessing are truncated, because a column may list thousands of
+   * categories.
+   */
   private static final int MAX_LINE_CHARS = 2000;
 
   private final BufferedReader in;
   private final PrintWriter out;
 
   /**
-   * @param in gives a line for each answer; at its end, questions stay unanswered
-   * @param out must flush after each line
+   * Creates an approver that talks to a person through these streams.
+   *
+   * @param in the answers, one per line. After the end of the input, questions stay unanswered
+   * @param out the writer for the questions; it must flush after each line
    */
   public TerminalApprover(Reader in, PrintWriter out) {
     this.in = new BufferedReader(in);
@@ -48,15 +53,15 @@ public final class TerminalApprover implements Approver {
           case Question.Keepers keepers -> explain(keepers);
           case Question.Preprocessing changed -> explain(changed);
         };
-    if (question instanceof Question.Noise) { // only a clear no gives up the guarantee
+    if (question instanceof Question.Noise) { // differential privacy stays on by default
       return line(prompt + " [Y/n]").map(line -> !line.matches("no?"));
     }
     return line(prompt + " [y/N]").map(line -> line.startsWith("y"));
   }
 
   /**
-   * For Coppice's own commands: asks whether a directory may get the owner's personalised models.
-   * No answer counts as no.
+   * Asks whether personalised models, which can reveal training rows, may be copied to a shared
+   * directory. Returns false if nobody answers. Meant only for Coppice's own commands.
    */
   public boolean sharesAdapted(Path directory) {
     out.printf(
@@ -71,7 +76,10 @@ public final class TerminalApprover implements Approver {
     return line("Share your personalised models there? [y/N]").orElse("").startsWith("y");
   }
 
-  /** For Coppice's own commands: asks whether to delete these models. No answer counts as no. */
+  /**
+   * Asks whether to delete these personalised models. Returns false if nobody answers. Meant only
+   * for Coppice's own commands.
+   */
   public boolean deletesPersonal(List<Path> files) {
     out.printf("%nThese personal models were made from your rows, and can reveal them:%n");
     files.forEach(file -> out.println("  " + file));
@@ -219,7 +227,8 @@ public final class TerminalApprover implements Approver {
     out.println("  * With differential privacy: " + runsWithNoise(first.limit()));
     out.println("  * Without it: " + runsWithoutNoise(first));
     if (!first.hasTrainer()) {
-      // The yes to this form covers these limits, so they are shown even if noise is required.
+      // This consent also covers the default settings of runs without differential privacy. Show
+      // them even to an owner who requires it, because that owner may make an exception later.
       out.printf(
           first.requiresNoise()
               ? "    If you make an exception later, a table's defaults are%n    %s.%n"
@@ -341,14 +350,14 @@ public final class TerminalApprover implements Approver {
 
   /** Prints a question and reads the answer; empty if there is no input. */
   private Optional<String> line(String question) {
-    out.println(question); // a whole line, because other messages may follow
+    out.println(question); // ends the line, because other threads may print before the answer
     try {
       while (System.console() != null && System.console().isTerminal() && in.ready()) {
         in.readLine(); // discards what was typed before the question
       }
       return Optional.ofNullable(in.readLine()).map(line -> line.strip().toLowerCase(Locale.ROOT));
     } catch (IOException e) {
-      return Optional.empty(); // the process is in the background
+      return Optional.empty(); // a background process cannot read the terminal
     }
   }
 }

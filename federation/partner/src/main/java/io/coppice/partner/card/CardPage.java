@@ -31,7 +31,9 @@ import java.util.stream.Stream;
  */
 final class CardPage {
 
-  /** The page omits larger confusion matrices as unreadable. The JSON card still has them. */
+  /**
+   * The most classes for which the page shows a confusion matrix. The JSON card has no such limit.
+   */
   private static final int MAX_CLASSES = 30;
 
   private static final Template PAGE =
@@ -303,7 +305,7 @@ final class CardPage {
   /**
    * Places the bins in a reliability diagram of 100 x 100 units.
    *
-   * @param target the name of the predicted number, with its unit; empty for probabilities
+   * @param target the name and unit of the regression target; empty for a classifier
    */
   private static List<?> calibration(JsonNode bins, String target) {
     if (bins.isMissingNode()) {
@@ -333,7 +335,10 @@ final class CardPage {
     return List.of(Map.of("target", target, "ticks", ticks, "bins", points));
   }
 
-  /** Formats a value with its interval, as in {@code 0.775 (0.625 to 0.877)}; empty if missing. */
+  /**
+   * Formats a value with its confidence interval, as in {@code 0.775 (0.625 to 0.877)}; empty if
+   * missing.
+   */
   static String estimate(JsonNode of) {
     return of.isEmpty()
         ? ""

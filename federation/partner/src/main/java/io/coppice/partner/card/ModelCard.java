@@ -57,12 +57,13 @@ import java.util.stream.Stream;
 
 /**
  * A model with its card (Mitchell et al., "Model Cards for Model Reporting", 2019). The card has
- * only what is public in the log, until {@link #testOn} adds scores on the owner's data.
+ * only what all partners can read in the shared Kafka log, until {@link #testOn} adds scores on one
+ * partner's private data ("the owner's data").
  *
- * @param json as in docs/model-files.md; the methods add to it
- * @param known lets a photo model answer "unknown". It can show which photos were used, so it has a
- *     file of its own
- * @param exact the model before it was {@linkplain #rounded rounded}, if that is at hand
+ * @param json the card's content, as described in docs/model-files.md; many methods modify it
+ * @param known the novelty detector, which lets an image classifier answer "unknown". It is stored
+ *     in a separate file, because it can reveal which photos were used
+ * @param exact the model before it was {@linkplain #rounded quantised}, if available
  */
 public record ModelCard(
     TrainedModel model,
@@ -204,14 +205,16 @@ public record ModelCard(
         rounded, changed, known, json.has(Rounding.BITS) ? exact : Optional.of(model));
   }
 
-  /** Returns the card of a file in float32. That does not undo an earlier rounding. */
+  /**
+   * Returns a card whose model is stored as float32. Quantised weights keep their rounded values.
+   */
   public ModelCard asFloat() {
     return new ModelCard(RoundedModel.of(model, Precision.FLOAT32), json, known, exact);
   }
 
   /**
    * Scores a quantised model and its float32 original on its run's test data. Nothing happens
-   * without the exact model, or without labels.
+   * without the original, or without labels.
    *
    * @throws IllegalArgumentException if the data do not fit the model
    */
@@ -225,7 +228,7 @@ public record ModelCard(
     }
   }
 
-  /** Copies the scores of {@link #testRounding} from another card of the same rounded model. */
+  /** Copies the scores of {@link #testRounding} from another card of the same quantised model. */
   public void copyRoundingTest(ModelCard tested) {
     if (tested.json.has(Rounding.TEST) && tested.model.precision() == model.precision()) {
       json.set(Rounding.TEST, tested.json.get(Rounding.TEST));
@@ -247,7 +250,10 @@ public record ModelCard(
     json.remove(List.of("own", "joining", Rounding.TEST));
   }
 
-  /** The class shares that the run's class weights assume. They need not be the true ones. */
+  /**
+   * The class priors from which the run computed its class weights. They may differ from the true
+   * class frequencies.
+   */
   public List<Double> weightedFor() {
     return json.has("weightedFor")
         ? json.get("weightedFor").valueStream().map(JsonNode::asDouble).toList()
@@ -256,23 +262,23 @@ public record ModelCard(
 
   /**
    * Whether a partner can ensemble the model with its local models. The card stores this, because
-   * an ONNX file does not say whether its network is built in.
+   * an ONNX file does not say whether its architecture is one of Coppice's own.
    */
   public boolean isBlendable() {
     return json.path("blendable").asBoolean(Blender.canBlend(model));
   }
 
   /**
-   * Whether the last layer was fitted in closed form, so that a partner can adjust its class
-   * shares.
+   * Whether the last layer was fitted in closed form, so that a partner can correct it for its own
+   * class priors.
    */
   public boolean hasSolvedHead() {
     return json.path("solvedHead").asBoolean();
   }
 
   /**
-   * The model with standardised regression outputs, as in training. Its file predicts in the
-   * target's unit.
+   * The model with standardised regression outputs, as in training. The ONNX file, in contrast,
+   * predicts in the target's unit.
    */
   public TrainedModel asTrained() {
     return DataSpec.read(json.get("data")).target().map(model::scaledTo).orElse(model);
@@ -289,7 +295,10 @@ public record ModelCard(
         card.path("maxMacs").asLong(DeviceBudget.UNLIMITED));
   }
 
-  /** What the model needs of a device, in sentences. It takes a moment to measure the time. */
+  /**
+   * Describes the model's size, multiplications, latency and memory use. It may run a short
+   * benchmark.
+   */
   public String needs() {
     measure();
     return "The model needs %s as ONNX, and %s per answer (%s ms here).%s%s%s"
@@ -383,7 +392,7 @@ public record ModelCard(
   /**
    * Like {@link #read}, but also reads the model's novelty detector if its file is beside it.
    *
-   * @throws DataFormatException also if that file is damaged, or of another model
+   * @throws DataFormatException also if that file is damaged, or belongs to another model
    */
   public static ModelCard readWithKnown(Path file) {
     ModelCard card = read(file);
@@ -417,22 +426,24 @@ public record ModelCard(
     return Optional.of(json.path("definition").asText()).filter(hex -> hex.matches("[0-9a-f]{64}"));
   }
 
-  /** Says why nobody should rely on the model. Each prediction repeats that. */
+  /**
+   * Marks the model's origin as unverified, and adds the reason as a warning for the model's users.
+   */
   public ModelCard unverified(String why) {
     return verified("NOT verified: " + why)
         .warn(
             Diagnostic.warning("unverified-origin", "The model's origin is NOT verified: " + why));
   }
 
-  /** Says in a sentence who has checked the model. */
+  /** Records how the model was verified, given as a sentence for the card's readers. */
   public ModelCard verified(String how) {
     json.put("verification", how);
     return this;
   }
 
   /**
-   * The card of the model after its owner has personalised it. Public figures remain those of the
-   * federated model.
+   * The card of the model after its owner has personalised it. The metrics published by the run
+   * still describe the federated model.
    */
   public ModelCard adapted(TrainedModel own) {
     ObjectNode changed = json.deepCopy().put("adapted", true).put("differentialPrivacy", false);
@@ -446,12 +457,13 @@ public record ModelCard(
   }
 
   /**
-   * Returns the card of a model that can answer "unknown", if its algorithm allows that.
+   * Returns a copy with a novelty detector, if the run's algorithm supports one.
    *
-   * @param sum the aggregate of the model's round
-   * @param photos of known classes, before preprocessing. They calibrate the novelty threshold
-   * @param isUnseen whether it is certain that the run has not trained on them
-   * @throws DataFormatException if they do not fit the model, or are too few
+   * @param sum the sum of all partners' updates in the round that produced the model
+   * @param photos images of known classes, before preprocessing. They calibrate the novelty
+   *     threshold
+   * @param isUnseen whether it is certain that the run has not trained on these images
+   * @throws DataFormatException if the images do not fit the model, or are too few
    */
   public ModelCard knowing(TrainingPlan run, long[] sum, Dataset photos, boolean isUnseen) {
     LayerStack stack = model.architecture().stack();
@@ -463,10 +475,10 @@ public record ModelCard(
   }
 
   /**
-   * Sets a threshold for {@link #open}.
+   * Sets the decision threshold of one class, which {@link #open} applies.
    *
-   * @param option such as {@code ill=0.2}
-   * @throws UserError if it does not suit the model
+   * @param option the class and the probability from which it is predicted, such as {@code ill=0.2}
+   * @throws UserError if the option is malformed, or does not suit the model
    */
   public void setThreshold(String option) {
     Matcher parts = THRESHOLD.matcher(option);
@@ -492,7 +504,7 @@ public record ModelCard(
   /**
    * Adds metrics on the owner's data, and returns the score as text.
    *
-   * @param data before preprocessing
+   * @param data the labelled samples, before preprocessing
    * @param isUnseen whether it is certain that no run has trained on them
    * @throws IllegalArgumentException if they do not fit the model, or have no labels
    */
@@ -528,7 +540,7 @@ public record ModelCard(
         : OptionalDouble.empty();
   }
 
-  /** Origin and quality, in one sentence. */
+  /** Names the model's run, round and test score in one sentence. */
   public String summary() {
     return "Model of run %s, %s%s%s."
         .formatted(
@@ -586,7 +598,7 @@ public record ModelCard(
     return Results.seldomAnswered(test().isMissingNode() ? json.path("own") : test());
   }
 
-  /** What to tell somebody who uses the model at this time. */
+  /** The summary and warnings to show with predictions, including a warning if the model is old. */
   public List<Diagnostic> notes(Instant now) {
     List<Diagnostic> notes = new ArrayList<>(List.of(Diagnostic.info(summary())));
     if (accuracy().isPresent() && test().path("samples").asInt() < FEW) {
@@ -612,7 +624,7 @@ public record ModelCard(
     return notes;
   }
 
-  /** Writes the model as ONNX, then its card, and returns the page. */
+  /** Writes the model as ONNX, then its card, and returns the path of the card's HTML page. */
   public Path write(Path file) throws IOException {
     WholeFile.write(
         file, part -> OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), part));
@@ -637,7 +649,7 @@ public record ModelCard(
     }
   }
 
-  /** Writes the card for a file that holds the model, and returns the page. */
+  /** Writes the card next to the model's existing file, and returns the path of its HTML page. */
   public Path writeBeside(Path file) throws IOException {
     measure();
     model.blend().ifPresent(_ -> json.put("blend", true));
@@ -654,7 +666,7 @@ public record ModelCard(
               .forRounded(model.architecture().stack(), model.mask().appliedTo(model.parameters()))
               .toJson());
     } else {
-      WholeFile.delete(NoveltyDetector.beside(file)); // it belonged to the replaced model
+      WholeFile.delete(NoveltyDetector.beside(file)); // a previous model may have left its detector
     }
     return page;
   }

@@ -27,10 +27,7 @@ import java.util.function.IntToDoubleFunction;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
-/**
- * The figures of a model card on one test set. An estimate has a value and a 95 % confidence
- * interval.
- */
+/** Writes the metrics of one test set into a model card's JSON, with 95 % confidence intervals. */
 final class Results {
 
   private static final double Z = 1.96;
@@ -41,15 +38,17 @@ final class Results {
   private static final int MIN_OF_CLASS = 5;
 
   /**
-   * A class counts as rare if its suggested threshold is below this value divided by the number of
-   * classes. Of two classes, that happens when the other is about twice as frequent.
+   * A class counts as rare if its {@linkplain #threshold suggested decision threshold} is below
+   * this value divided by the number of classes. With two classes, that happens when the other is
+   * about twice as frequent.
    */
   private static final double RARE = 0.84;
 
   private Results() {}
 
   /**
-   * Writes the metrics that a run has published. They give a confusion matrix only for two classes.
+   * Writes the metrics that a run has published. It publishes only totals per class, so the
+   * confusion matrix can be derived only for two classes.
    */
   static void write(RoundEvaluated test, TrainedModel model, ObjectNode json) {
     List<String> names = model.data().classes();
@@ -80,7 +79,10 @@ final class Results {
     }
   }
 
-  /** Writes the metrics on the owner's data, which need at least one labelled sample. */
+  /**
+   * Writes the metrics of predictions on a partner's own data. At least one sample must be
+   * labelled.
+   */
   static void write(Predictions answers, TrainedModel model, ObjectNode json) {
     int[] all = answers.labelled();
     Dataset data = answers.inputs();
@@ -125,8 +127,9 @@ final class Results {
   }
 
   /**
-   * Suggests a decision threshold for a class: the lowest probability at which it would win under
-   * the class weights. A run without class weights gets 1 / sqrt(samples).
+   * Suggests a decision threshold for a class: the lowest probability at which it could be the top
+   * class after class weighting. If the run had no class weights, each class is weighted by 1 /
+   * sqrt(its sample count).
    */
   static double threshold(TrainedModel model, List<Integer> samples, int label) {
     int classes = model.data().classes().size();
@@ -168,7 +171,7 @@ final class Results {
     share(right / predicted, predicted, json.putObject("precision"));
   }
 
-  /** At most one warning, about the rare classes of which a test has missed most samples. */
+  /** Returns one warning that lists the rare classes with a recall below 0.5, if there are any. */
   static List<Diagnostic> seldomAnswered(JsonNode test) {
     List<String> recalls = new ArrayList<>();
     List<String> options = new ArrayList<>();
@@ -193,7 +196,7 @@ final class Results {
     return "--threshold " + Shell.quoted(name) + "=" + Notation.plain(threshold);
   }
 
-  /** A reliability diagram, with equally many samples in each bin. */
+  /** Writes a reliability diagram, with equally many samples in each bin. */
   private static void calibration(
       int[] samples,
       IntToDoubleFunction predicted,

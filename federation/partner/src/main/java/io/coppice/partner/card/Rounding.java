@@ -20,7 +20,7 @@ final class Rounding {
 
   private Rounding() {}
 
-  /** Records the scores of both models on the same labelled samples. */
+  /** Records the scores of the quantised model and its original on the same labelled samples. */
   static void write(Predictions rounded, Predictions exact, boolean isUnseen, ObjectNode card) {
     card.putObject(TEST)
         .put("samples", rounded.labelled().length)

@@ -28,8 +28,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Verifies the model of each finished run that this partner took part in, and delivers it once,
- * even across restarts. A model of doubtful origin is stored, but not used.
+ * Verifies the model of each finished run that this partner took part in, and passes it to a {@link
+ * Taker} once, even across restarts. A model whose initial weights cannot be verified is stored,
+ * but not used.
  */
 final class FinishedRuns {
 
@@ -40,10 +41,14 @@ final class FinishedRuns {
 
   private static final Duration FIRST_TEST = Duration.ofSeconds(30);
 
-  /** What to do with a model. */
+  /** Receives the verified models. */
   interface Taker {
     /**
-     * @param sum as in {@link Lineage.Replay}
+     * Handles the model of one finished run.
+     *
+     * @param series the id of the first run in this run's chain of retrainings
+     * @param sum the summed updates of the model's round; present only if the last layer is fitted
+     *     in closed form
      */
     void take(RunView view, String series, ModelCard card, Optional<long[]> sum) throws IOException;
   }
@@ -71,10 +76,10 @@ final class FinishedRuns {
   }
 
   /**
-   * Takes new models, oldest first. What it reads from the log does not depend on the partner's
-   * data.
+   * Delivers the models of newly finished runs, oldest first. Its reads from Kafka do not depend on
+   * the partner's data, because the operator can observe them.
    *
-   * @return false if a model is still to come
+   * @return false if a model is not ready yet, so that the caller should retry soon
    */
   boolean takeNew(Taker taker) throws InterruptedException {
     List<TrainingPlan> all = TrainingPlans.all(log);
@@ -82,14 +87,15 @@ final class FinishedRuns {
     List<String> done = home.lines(FILE);
     List<TrainingPlan> own =
         all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList();
-    // Only for ended runs, because a RunView downloads the reports of all agents.
+    // Build views only for ended runs, because each view downloads the reports of all participants.
     List<RunView> views =
         RunView.of(
             log,
             TrainingPlans.among(
                 log.states(own).stream().filter(RunState::isOver).map(RunState::run).toList()));
     List<RunView> ended = views.stream().filter(view -> view.finished().isPresent()).toList();
-    // When catching up, skip older ancestors of a run that has improved on its initial model.
+    // If several retrainings are pending and one has improved on its initial model, its ancestors
+    // are obsolete. Skip all of them except its direct predecessor.
     Set<String> beaten =
         ended.stream()
             .filter(
@@ -116,7 +122,8 @@ final class FinishedRuns {
             Stream.concat(home.lines(FILE).stream(), Stream.of(key(run))));
       }
     }
-    // An agent never joins a run that is finishing, so it will not report the end.
+    // Poll again for runs that only lack their final event. The partner no longer joins such a run,
+    // so nothing else would signal its end.
     return waiting.isEmpty() && views.stream().noneMatch(RunView::isFinishing);
   }
 
@@ -131,13 +138,15 @@ final class FinishedRuns {
     TrainingPlan run = view.run();
     try {
       if (run.validatesEachRound() && provenance.isKeeper(run)) {
-        // Forged scores could otherwise choose a bad round, or hide a regression.
+        // Verify the validation scores, because forged ones could select a bad round, or hide that
+        // the model got worse.
         view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
       }
       int round = chooseRound(view);
       DeviceBudget budget = DeviceBudget.of(run.definition());
-      // Do not deliver a run's initial model, which the owner may have rolled back from, unless the
-      // owner's model is too large now.
+      // A negative round means that the run's initial model was its best. The owner may have
+      // rejected that model before, so offer it again only if the one in use exceeds the size or
+      // compute limit.
       if (!run.algorithm().predictsAfter(run, round)
           || (round < 0
               && (KnownNetwork.hasPublicStart(run.definition())
@@ -152,7 +161,7 @@ final class FinishedRuns {
       warnIfTooLarge(series, budget);
     } catch (Violation e) {
       if (mayGrow(view, LAST_TEST)) {
-        return false; // its last mask may still come
+        return false; // the final pruning mask may not be published yet
       }
       say.warning(
           "unverified-run",
@@ -187,8 +196,9 @@ final class FinishedRuns {
   }
 
   /**
-   * The round whose model to take: the best one. A partner without a keeper avoids the last round,
-   * because verifying it means downloading the others' updates.
+   * Chooses the round whose model to deliver, normally the best one. A partner that is not a keeper
+   * (one who unmasks the sums of secure aggregation) prefers the second-last round to the last. To
+   * verify the last, it would have to download the other partners' updates.
    */
   private int chooseRound(RunView view) {
     TrainingPlan run = view.run();

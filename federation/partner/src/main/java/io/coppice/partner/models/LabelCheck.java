@@ -26,12 +26,13 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Finds swapped labels: a model that does well on the test data, and the opposite on a partner's.
- * Only the owner may hear of it. A refusal or a metric would tell the operator about the data.
+ * Detects swapped labels in a partner's data. The sign is a model that does well on the run's test
+ * data, but is systematically wrong on the partner's. The result is only a local warning, because
+ * refusing a run or publishing a metric would leak information about the data.
  */
 public final class LabelCheck {
 
-  /** Enough for a clear result, and quick on a small device. */
+  /** The most samples to check. This many give a clear result, and are quick on a small device. */
   static final int MAX_SAMPLES = 1000;
 
   private static final int MIN_OF_CLASS = 10;
@@ -44,13 +45,14 @@ public final class LabelCheck {
   private LabelCheck() {}
 
   /**
-   * Tests a run's best model on a partner's data. What it reads from the log does not depend on
-   * them.
+   * Checks a partner's labels with a run's best model. Its reads from Kafka do not depend on the
+   * data, because the operator can observe them.
    *
-   * @param agreed the same run, or one that continues it: only its way to read the data is agreed
-   * @param data before preprocessing
-   * @return a warning for the owner; empty also if the run has no tested classifier, or classes are
-   *     new
+   * @param agreed the run whose preprocessing is applied, because the data's owner has consented to
+   *     it. It is the viewed run, or a retraining of it
+   * @param data the partner's samples, before preprocessing
+   * @return a message if the labels look swapped, or the data do not fit the model. It is empty
+   *     without a check if the run has no tested classifier, or {@code agreed} adds classes
    */
   public static Optional<Diagnostic> doubt(
       EventLog log, RunView view, TrainingPlan agreed, Dataset data) {
@@ -83,9 +85,10 @@ public final class LabelCheck {
   }
 
   /**
-   * Tests an earlier model on a partner's data, for a network that only its owner can compute.
+   * Checks a partner's labels with an earlier run's model, for a custom network that only the
+   * partner's own code can run.
    *
-   * @param own tests the model of that round on the owner's data
+   * @param own evaluates the model of round {@code from} on the partner's data
    */
   public static Optional<Diagnostic> doubt(
       EventLog log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
@@ -113,7 +116,10 @@ public final class LabelCheck {
         what);
   }
 
-  /** Adds advice on which classes to swap. With more than two, the confusion matrix decides. */
+  /**
+   * Adds advice on which classes to swap. With more than two classes, the pair is taken from the
+   * confusion matrix.
+   */
   private static Diagnostic withRemedy(Diagnostic warning, TrainedModel model, Dataset data) {
     Optional<List<Integer>> pair =
         model.data().classes().size() == 2
@@ -122,7 +128,7 @@ public final class LabelCheck {
     return pair.map(two -> warning.withRemedy(remedy(model.data(), two, data))).orElse(warning);
   }
 
-  /** Says how to exchange two classes. */
+  /** Returns instructions for the data's owner on how to swap two labels back. */
   static String remedy(DataSpec run, List<Integer> pair, Dataset data) {
     List<String> names = pair.stream().map(run.classes()::get).toList();
     return "Check a few samples of %s and %s. If they are swapped, %s."
@@ -132,15 +138,16 @@ public final class LabelCheck {
             MappingAdvice.toSwap(data, run, names.getFirst(), names.getLast()));
   }
 
-  /** Evenly spread positions among some samples. */
+  /** Returns up to {@code most} evenly spaced indices below {@code samples}. */
   static int[] some(int samples, int most) {
     int count = Math.min(samples, most);
     return IntStream.range(0, count).map(i -> (int) ((long) i * samples / count)).toArray();
   }
 
   /**
-   * Describes the evidence for swapped labels, if any. Two classes are judged by AUC, because a
-   * site with sicker patients has one low recall even with correct labels.
+   * Describes the evidence for swapped labels, if any. Binary classifiers are judged by AUC,
+   * because a different population, such as sicker patients, can lower one class's recall even with
+   * correct labels.
    */
   static Optional<String> doubt(ClassMetrics own, ClassMetrics common, List<String> classes) {
     if (own.auc().isPresent() && common.auc().isPresent()) {

@@ -48,7 +48,7 @@ public final class LocalBaseline {
   private final LocalDataSource data;
   private final PersonalModels personal;
 
-  /** The test on the newest samples, if it is still due. */
+  /** The pending evaluation that {@link #onNewSamples} has scheduled; null if there is none. */
   private final AtomicReference<@Nullable Runnable> due = new AtomicReference<>();
 
   private final Throttle tests = new Throttle(InstantSource.system());
@@ -71,11 +71,11 @@ public final class LocalBaseline {
   }
 
   /**
-   * Notes which runs have ended. A run may never be seen open, because it was short, or because the
-   * link was down all the time.
+   * Notes which runs have ended, so that their models are fetched. It needs the list of all runs,
+   * because a run may start and end between two calls, or while the partner is offline.
    *
    * @param found the ids of all runs so far
-   * @param open the unfinished ones, also those that the agent has refused
+   * @param open the ids of the unfinished runs, including those that this partner has refused
    */
   public void onRuns(Set<String> found, Set<String> open) {
     Set<String> over = new HashSet<>(found);
@@ -87,7 +87,9 @@ public final class LocalBaseline {
     active = open;
   }
 
-  /** Plans a test of the last model on the samples that no run has used so far. */
+  /**
+   * Schedules an evaluation of the latest run's model on the samples that no run has used so far.
+   */
   public void onNewSamples() {
     due.set(null);
     data.usable().ifPresent(this::planTest);
@@ -101,7 +103,10 @@ public final class LocalBaseline {
     }
   }
 
-  /** Does the work that is due. New models wait while there are no usable data to test them on. */
+  /**
+   * Runs a pending evaluation or fetches new models, and then updates the personalised models. New
+   * models wait while there are no usable data to test them on.
+   */
   public void computeNext() {
     if (!active.isEmpty() && !device.isIdle()) {
       return;
@@ -112,7 +117,7 @@ public final class LocalBaseline {
           takeNews();
         }
       } finally {
-        personal.renew(); // erased rows must leave the models even if the log is unreachable
+        personal.renew(); // must forget deleted rows even while Kafka is unreachable
       }
     } catch (CancellationException _) {
       // The partner was closed, or has no data any more.
@@ -141,7 +146,7 @@ public final class LocalBaseline {
     }
   }
 
-  /** The newest run that has trained with this partner, and had ended at a time. */
+  /** The newest run in which this partner has trained, among those that ended before {@code at}. */
   private Optional<RunView> last(Instant at) {
     return TrainingPlans.all(log).reversed().stream()
         .filter(finished::isOwn)
@@ -178,8 +183,8 @@ public final class LocalBaseline {
   }
 
   /**
-   * Adds a novelty detector. The class means come from all partners' sums, and the threshold from
-   * this partner's photos.
+   * Adds a novelty detector, so that the model can answer "unknown". Its class means come from the
+   * summed updates of all partners, and its threshold from this partner's photos.
    */
   private ModelCard knowing(
       ModelCard card, TrainingPlan run, Optional<long[]> sum, Dataset photos) {
@@ -218,7 +223,7 @@ public final class LocalBaseline {
     String name =
         new ModelChoice(store, series, train, test.orElse(train), test.isPresent(), once)
             .offer(common);
-    // Ensembles are compared when they are built.
+    // For models that can be ensembled, PersonalModels makes the comparison with training alone.
     if (initial.isPresent() && common.json().has("own")) {
       compare(run, common, initial.get(), train, test);
       common.writeBeside(store.file(name));

@@ -23,31 +23,34 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Decides on a partner's data whether a retrained federated ("common") model replaces the previous
- * one. Personalised models are never compared, because they have memorised earlier rows.
+ * Uses a partner's data to decide whether a retrained federated ("common") model replaces the best
+ * one so far. Personalised models are never compared, because they have memorised earlier rows.
  *
+ * @param series the id of the first run in the chain of retrainings
  * @param train the partner's training data, before preprocessing
- * @param own its test data, or else its training data
+ * @param own the data to score on: the partner's test data, or its training data if it has none
  * @param isUnseen whether {@code own} are test data
  */
 record ModelChoice(
     ModelStore store, String series, Dataset train, Dataset own, boolean isUnseen, Notifier say) {
 
   /**
-   * How much worse a model that its run has tested may score on the partner's training data. Those
-   * data favour an overfitted earlier model, so a small drop proves nothing.
+   * The tolerated drop in score on the partner's training data, for a model that its run has
+   * already evaluated on test data. Training data favour an overfitted earlier model, so a small
+   * drop proves nothing.
    */
   private static final double MARGIN_ON_TRAINING_DATA = 0.05;
 
   /**
-   * The extra margin on the Brier score or squared error, as a share of that of guessing. Without
-   * it, the paired test would reject a model for a significant but harmless difference.
+   * The additional tolerance for the Brier score or squared error, as a fraction of a constant
+   * predictor's error. Without it, the paired test would reject a model for a significant but
+   * harmless difference.
    */
   private static final double SKILL_MARGIN = 0.1;
 
   private static final int RECENT_MODELS = 12;
 
-  /** Stores the model, promotes it if it passes the checks, and returns its name. */
+  /** Stores the model, puts it into use if it passes the checks, and returns its name. */
   String offer(ModelCard common) throws IOException {
     Optional<String> best = store.baseOf(series).filter(this::isReadable);
     Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
@@ -69,8 +72,8 @@ record ModelChoice(
     if (objection.isEmpty() && canCompare) {
       objection = judgeBias(common, best);
     }
-    // A tighter device limit justifies a worse score. It must not lift the objections above, or the
-    // operator could bypass them by lowering the limit.
+    // A lower limit on model size or compute justifies a worse score. It must not override the
+    // checks above, or the operator could bypass them by lowering the limit.
     DeviceBudget budget = common.budget();
     boolean isOutgrown =
         objection.isEmpty()
@@ -108,8 +111,8 @@ record ModelChoice(
   }
 
   /**
-   * Promotes a model, and returns a message. A failure is only reported, because a retry would
-   * fetch and store the model again.
+   * Makes a model the common model of its series, and returns a message for the data's owner. A
+   * failure is only reported, because a retry would fetch and store the model again.
    */
   private String promote(String name, boolean isUrgent) {
     try {
@@ -160,7 +163,9 @@ record ModelChoice(
     }
   }
 
-  /** What rules a model out, however well it scores. */
+  /**
+   * Returns a reason to reject the offered model regardless of its score, such as a changed target.
+   */
   private static Optional<String> objection(ModelCard old, ModelCard offered, boolean canCompare) {
     DataSpec before = old.model().data();
     DataSpec after = offered.model().data();
@@ -192,8 +197,9 @@ record ModelChoice(
   }
 
   /**
-   * Whether the class weights are unchanged. New classes change all logit offsets, so the class
-   * shares are compared instead. Each new class must have the smallest of the old shares.
+   * Whether the class weights are unchanged. New classes change all logit offsets, so in that case
+   * the class priors behind the weights are compared. Each new class must have the prior of the
+   * rarest old class.
    */
   private static boolean keepsClassWeights(ModelCard before, ModelCard after) {
     TrainedModel old = before.model();
@@ -223,8 +229,8 @@ record ModelChoice(
   }
 
   /**
-   * Whether both cards have a confidence interval at this JSON path, and the first lies wholly
-   * lower.
+   * Whether both cards have a confidence interval at this JSON path, and the first interval lies
+   * entirely below the second.
    */
   private static boolean isBelow(ModelCard one, ModelCard other, String figure) {
     return one.json().at(figure + "/high").asDouble(Double.NaN)
@@ -232,8 +238,9 @@ record ModelChoice(
   }
 
   /**
-   * Objects to a model whose totals or probabilities are clearly further from the truth than those
-   * of an earlier one. A clear bias on a table gets a warning in any case.
+   * Returns a reason to reject a model that is clearly more biased than an earlier one. Bias is the
+   * gap between the mean prediction and the true mean or class frequency. On tabular data, a clear
+   * bias causes a warning even if the model is accepted.
    */
   private Optional<String> judgeBias(ModelCard card, Optional<String> best) {
     TrainedModel offered = card.model();
@@ -254,15 +261,16 @@ record ModelChoice(
                 .formatted(name, text(offered, beyond.get())));
       }
       if (best.get().equals(name) && earlier.hasAtLeast(biases)) {
-        break; // the owner has accepted this much
+        break; // the model in use is already at least as biased
       }
     }
     return Optional.empty();
   }
 
   /**
-   * Warns of a biased model. For regression, a significant bias is enough, because skewed targets
-   * rarely exceed the tolerance clearly.
+   * Warns of a biased model. A classifier's bias must significantly exceed a tolerance. For
+   * regression, statistical significance is enough, because skewed targets make the estimate too
+   * noisy for the stricter test.
    */
   private void warnOfBias(ModelCard card, List<Predictions.Bias> biases) {
     TrainedModel offered = card.model();
@@ -303,7 +311,7 @@ record ModelChoice(
         break;
       }
       if (!(answers.worseThan(earlier, margin, margin + SKILL_MARGIN)
-          <= Predictions.CHANCE)) { // also if it is not a number
+          <= Predictions.CHANCE)) { // negated, so that NaN also rejects the model
         return Optional.of(
             "is clearly worse on your data: %s, and %s has %s"
                 .formatted(

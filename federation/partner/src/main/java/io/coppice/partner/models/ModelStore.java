@@ -30,12 +30,15 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * The models of a partner. Each has a directory that never changes, so one link replaces a model
- * together with its card: {@code current -> series/FIRST-RUN -> models/RUN}.
+ * Stores a partner's models on disk. Each model has its own directory, so changing one symbolic
+ * link switches the model and its model card together: {@code current -> series/FIRST-RUN ->
+ * models/RUN}.
  *
- * <p>A series is a run and its retrainings. It has one federated ("common") model as its base, and
- * at most one personalised model. That is rebuilt when the data change, so {@code
- * models/RUN.adapted} is itself a link, into {@code personal}.
+ * <p>A <em>series</em> is a run and its retrainings, named after the first run. Its <em>base</em>
+ * is the federated ("common") model that the partner has selected from these runs. A
+ * <em>personal</em> ("adapted") model is a base that was personalised with the partner's data. It
+ * is rebuilt when the data change, so {@code models/RUN.adapted} is itself a link, into {@code
+ * personal}.
  */
 public record ModelStore(PartnerHome home) {
 
@@ -58,9 +61,10 @@ public record ModelStore(PartnerHome home) {
   private static final String ORIGIN = "origin.txt";
 
   /**
-   * The store of the partner in a directory, or of the only one directly below it.
+   * Finds the store in {@code directory} if that is a partner's directory, or else in a direct
+   * subdirectory.
    *
-   * @throws UserError if there are several
+   * @throws UserError if several subdirectories belong to partners
    */
   public static Optional<ModelStore> near(Path directory) throws IOException {
 
@@ -75,7 +79,7 @@ public record ModelStore(PartnerHome home) {
     }
   }
 
-  /** The store of the partner whose directory holds a file. */
+  /** Finds the store of the partner whose directory contains this file, at any depth. */
   public static Optional<ModelStore> around(Path file) {
     return Stream.iterate(file.toAbsolutePath().normalize(), Objects::nonNull, Path::getParent)
         .filter(ModelStore::isHome)
@@ -136,7 +140,9 @@ public record ModelStore(PartnerHome home) {
         .sorted();
   }
 
-  /** The common model that a series has chosen. Its personal model is made from it. */
+  /**
+   * The name of the common model that is selected for a series, and from which it is personalised.
+   */
   Optional<String> baseOf(String series) {
     Optional<String> answering = bestOf(series).map(ModelStore::commonName);
     return home.lines("bases/" + series).stream()
@@ -152,8 +158,8 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * The personal model that serves predictions for a series. It may still be that of an earlier
-   * base.
+   * The personal model that serves predictions for a series. Until it is rebuilt, it may derive
+   * from an earlier base.
    */
   Optional<String> personalOf(String series) {
     return bestOf(series).filter(name -> name.endsWith(ADAPTED));
@@ -168,13 +174,16 @@ public record ModelStore(PartnerHome home) {
     return target(home.directory().resolve(seriesLink(series)));
   }
 
-  /** The path of a series' link. The name is validated, because it comes from the untrusted log. */
+  /**
+   * The path of a series' link. The name is validated, because it comes from untrusted Kafka
+   * records.
+   */
   private static Path seriesLink(String series) {
     LogKeys.checkGivenName("The series", series);
     return Path.of("series", series);
   }
 
-  /** The best model of each series. */
+  /** The names of the models that serve predictions, one per series. */
   List<String> best() {
     return entries("series").flatMap(link -> target(link).stream()).toList();
   }
@@ -192,7 +201,7 @@ public record ModelStore(PartnerHome home) {
     }
   }
 
-  /** A sentence for each series but the current one. */
+  /** Messages that tell the user how to switch to each series other than the current one. */
   public List<String> otherSeries() {
     return best().stream()
         .filter(name -> !name.equals(current()))
@@ -214,15 +223,18 @@ public record ModelStore(PartnerHome home) {
         .isPresent();
   }
 
-  /** The file of a common model. If the owner has deleted it, its personal model has a copy. */
+  /**
+   * The file of a common model. If the owner has deleted it, this is the copy beside its personal
+   * model.
+   */
   Path common(String name) {
     Path own = file(commonName(name));
     return Files.exists(own) ? own : file(commonName(name) + ADAPTED).resolveSibling(COMMON);
   }
 
   /**
-   * Restores a deleted common model from the copy beside its personal model, before that is
-   * deleted.
+   * Restores a deleted common model from the copy beside its personal model. Call it before the
+   * personal model is replaced, because that deletes the copy.
    */
   private void restore(String base) throws IOException {
     if (Files.notExists(file(base))) {
@@ -230,7 +242,7 @@ public record ModelStore(PartnerHome home) {
     }
   }
 
-  /** The best model of a series, if its file can be read and does not fit a budget. */
+  /** The model in use for a series, if it is readable and exceeds the size or compute limit. */
   Optional<String> bestBeyond(String series, DeviceBudget budget) {
     return bestOf(series).filter(name -> exceeds(file(name), budget));
   }
@@ -261,15 +273,16 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Stores the common model of a run, unless it is there, and returns its name. After a restore,
-   * two runs can have the same id.
+   * Stores the common model of a run, unless it is already stored, and returns its name. The name
+   * is the run's id. It gets a numeric suffix if taken, because ids can repeat after Kafka is
+   * restored from a backup.
    */
   String add(String series, ModelCard common) throws IOException {
     String name = common.model().run();
     LogKeys.checkName("Run id", name);
     for (int i = 2; !origin(name).isEmpty(); i++) {
       if (common.isStoredAs(file(name))) {
-        return name; // the partner was stopped while it adapted this model
+        return name; // an interrupted earlier attempt has stored it
       }
       name = common.model().run() + "." + i;
     }
@@ -280,7 +293,7 @@ public record ModelStore(PartnerHome home) {
   /**
    * Stores the personal model of a base in place of its previous one, and returns its name.
    *
-   * @param rows those that it was made from
+   * @param rows the hashes of the rows that the personal model was built from
    */
   String addPersonal(String base, ModelCard personal, ModelCard common, RowHashes rows)
       throws IOException {
@@ -293,7 +306,7 @@ public record ModelStore(PartnerHome home) {
     rows.write(home.file(directory));
     write(directory, personal, origin(base).stream());
     Path link = file(name).getParent();
-    // A backup has turned the link into a directory.
+    // Restoring a backup may have turned the link into a real directory.
     if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) {
       promote(base);
       WholeFile.deleteAll(link);
@@ -302,7 +315,7 @@ public record ModelStore(PartnerHome home) {
     return name;
   }
 
-  /** The files of all personal models, including the shared copy. */
+  /** The files of all personal models, including the copy made by {@link #shareIn}. */
   public List<Path> personalFiles() {
     boolean isShared =
         sharesAdapted()
@@ -367,8 +380,8 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Makes a model the best of its series, and returns the lasting path to it. The first series
-   * becomes the current one.
+   * Makes a model serve the predictions of its series. Returns a path to it through a link that
+   * also follows later promotions. If no series is current yet, this one becomes current.
    */
   Path promote(String name) throws IOException {
     restore(commonName(name));
@@ -381,11 +394,13 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Makes a model the current one, and its common model the base of its series. Choosing the same
-   * base again accepts rows that looked wrong. The owner thereby accepts its origin, so runs that
-   * continue it may replace it.
+   * Makes a model the current one at the owner's request, and its common model the base of its
+   * series. The model then counts as verified, so its retrainings may replace it.
    *
-   * @return whether the present rows were accepted in that way
+   * <p>Naming the model that is already the base also confirms that data which {@link ExportCheck}
+   * has flagged as damaged are correct.
+   *
+   * @return whether flagged data were confirmed
    * @throws UserError if there is no such model
    */
   public boolean use(String name) throws IOException {
@@ -411,16 +426,17 @@ public record ModelStore(PartnerHome home) {
    * From now on, keeps a copy of the current model and its card in a directory. Everybody who may
    * enter that directory can read them.
    *
-   * @param directory empty ends the copying
+   * @param directory the destination; empty to stop copying
    * @param withAdapted whether the owner agrees to share adapted models, which can reveal its data.
    *     Otherwise the copy is the common model, and its card has no scores on these data
-   * @throws UserError if it is missing or cannot be written
+   * @throws UserError if the directory is missing or cannot be written
    */
   public void shareIn(Optional<Path> directory, boolean withAdapted) {
     directory.ifPresent(path -> UserError.checkWritable("--share", path.resolve(MODEL)));
-    home.subdirectory(""); // the first start has not created it yet
+    home.subdirectory(""); // creates the partner's directory if this is the first start
     if (sharesAdapted() && Files.exists(Path.of(home.lines(SHARED).getFirst(), MODEL))) {
-      // No later erasure would reach a personal model that stayed in the previous directory.
+      // Replace the personal model in the previous directory with the common one. That copy is no
+      // longer updated, so it would retain rows that the owner deletes later.
       Failures.throwIf(updateSharedCopy(false), why -> UserError.failed("%s", why));
     }
     home.write(
@@ -436,7 +452,9 @@ public record ModelStore(PartnerHome home) {
     return home.lines(SHARED).contains(WITH_ADAPTED);
   }
 
-  /** Whether the copy already goes to this directory, so that its owner has answered for it. */
+  /**
+   * Whether models are already copied to this directory, so that the owner need not be asked again.
+   */
   public boolean isSharedIn(Path directory) {
     return home.lines(SHARED).contains(directory.toAbsolutePath().toString());
   }

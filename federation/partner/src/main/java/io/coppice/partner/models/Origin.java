@@ -6,12 +6,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Why a partner accepts the initial weights of a run. It is stored under the digest of the run's
- * definition, because the proof may be archived, and run ids can be reused after a backup is
- * restored.
+ * The result of verifying where a run's initial weights come from. It is stored, because the
+ * records that prove it may be archived later. Its key is the digest of the run's definition,
+ * because run ids can repeat after a backup is restored.
  *
  * @param series the id of the first run in its chain of retrainings
- * @param trust the highest level of trust that any step of that chain needs
+ * @param trust the strongest trust assumption that any run in that chain needs
  */
 record Origin(String series, Trust trust) {
 
@@ -49,7 +49,7 @@ record Origin(String series, Trust trust) {
         .findAny();
   }
 
-  /** Whether any stored origin belongs to a series. */
+  /** Whether any stored origin belongs to this chain of retrainings. */
   static boolean hasSeries(PartnerHome home, String series) {
     return Stream.ofNullable(home.file(DIRECTORY).toFile().list())
         .flatMap(Stream::of)
@@ -58,7 +58,7 @@ record Origin(String series, Trust trust) {
   }
 
   void write(PartnerHome home, String definition) {
-    synchronized (Origin.class) { // writers share a temporary file
+    synchronized (Origin.class) { // concurrent writes would use the same temporary file
       home.subdirectory(DIRECTORY);
       home.write(
           DIRECTORY + "/" + definition,

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 
 /**
  * Rebuilds each personalised model when its federated ("common") model or the partner's rows
- * change. It reads nothing from the log, so the operator cannot see when the rows change. Not
+ * change. It reads nothing from Kafka, so the operator cannot see when the rows change. Not
  * thread-safe.
  */
 final class PersonalModels {
@@ -39,9 +39,11 @@ final class PersonalModels {
   /**
    * The inputs from which a personal model was built, and the model in use afterwards.
    *
-   * @param hasReference whether the {@link ExportCheck} has a reference export; false again once
-   *     the owner accepts changed rows
+   * @param base the name of the common model
    * @param rows the {@linkplain LocalDataSource#version version} of the data
+   * @param answering the name of the model that serves predictions
+   * @param hasReference whether {@link ExportCheck} has reference statistics with which to detect
+   *     damaged data. They are reset when the owner confirms that a suspicious change is real
    */
   private record State(String base, long rows, Optional<String> answering, boolean hasReference) {}
 
@@ -53,7 +55,7 @@ final class PersonalModels {
   private final Notifier say;
   private final Throttle throttle;
 
-  /** By series: the state that this process has dealt with last. */
+  /** The state that this process last handled for each series (a run and its retrainings). */
   private final Map<String, State> handled = new HashMap<>();
 
   /** Whether replaced models may still be on disk. True at first, in case of an earlier crash. */
@@ -63,7 +65,9 @@ final class PersonalModels {
   private String toldFailure = "";
 
   /**
-   * @param pause called between steps of training; it may wait, or throw a {@link
+   * Creates the updater for the models in a partner's directory.
+   *
+   * @param pause a hook that is called between steps of training; it may wait, or throw a {@link
    *     CancellationException}
    */
   PersonalModels(
@@ -77,7 +81,7 @@ final class PersonalModels {
     this.throttle = new Throttle(clock);
   }
 
-  /** The file that says what a series was last personalised from. */
+  /** The file that stores the {@link State} of a series' last completed personalisation. */
   private static String recordOf(String series) {
     return "bases/" + series + ".personalised";
   }
@@ -190,8 +194,8 @@ final class PersonalModels {
       test = data.test(common.data(), common.architecture().stack().input(), say);
       ExportCheck check = new ExportCheck(home, series);
       Optional<ExportCheck.Doubt> doubt = check.doubt(train, test);
-      // Look for swapped labels only if the export is suspect or has no reference, because among
-      // many classes some pair looks swapped by chance.
+      // Look for swapped labels only if the data look damaged or have no reference statistics,
+      // because among many classes some pair looks swapped by chance.
       if (doubt.isPresent() || !check.hasReference()) {
         Optional<List<Integer>> swapped = ExportCheck.predict(common, train).swappedLabels();
         if (swapped.isPresent()) {
@@ -203,7 +207,7 @@ final class PersonalModels {
       if (doubt.isPresent()) {
         check.warned();
         if (doubt.get().mayBeRepair()) {
-          keepCommon(); // the personal model may be the spoilt one
+          keepCommon(); // the personal model may have been trained on the damaged data
         }
         giveUp(
             "%s %s If the change is real, accept it with 'coppice model use %s'."
@@ -238,7 +242,7 @@ final class PersonalModels {
     private void install(ModelCard personal, ModelCard common) throws IOException {
       boolean isBlend = personal.model().blend().isPresent();
       if (isBlend && test.isEmpty()) {
-        personal.json().remove("own"); // its trees have memorised the training rows
+        personal.json().remove("own"); // training scores would flatter the ensemble's trees
       } else {
         ModelChoice.test(personal, test.orElse(train), test.isPresent());
       }
@@ -251,7 +255,10 @@ final class PersonalModels {
       }
     }
 
-    /** The owner may have chosen another model meanwhile, or withdrawn. */
+    /**
+     * Whether the owner has neither selected another model nor withdrawn consent during this
+     * attempt.
+     */
     private boolean isStillWanted() {
       return store.baseOf(series).equals(Optional.of(base)) && !home.hasWithdrawn();
     }
@@ -269,7 +276,7 @@ final class PersonalModels {
 
     /**
      * Reports that personalisation failed. The previous personal model stays if it has the same
-     * common model, and none of its rows is erased.
+     * common model, and none of its training rows has been deleted from the data.
      */
     void giveUp(String why, boolean mayBeConverted) {
       say.warning(

@@ -50,24 +50,27 @@ import java.util.stream.IntStream;
 /**
  * The best model for one partner: the federated ("common") one, or one that is adapted to the
  * partner's data. On tables, that is an ensemble ("blend") with the partner's own models. On
- * photos, it is the common model with the partner's class shares. None of this leaves the partner's
- * machine. Scores are NaN where the samples define none.
+ * photos, it is the common model corrected for the partner's class priors. None of this leaves the
+ * partner's machine. Scores are NaN if the metric is undefined on the samples.
  *
- * @param metric the name of the scores
- * @param tested number of samples that the scores are from
+ * @param metric the name of the metric that all scores use
+ * @param tested the number of samples that were scored
  * @param isUnseen whether these are test data. Otherwise the common model may have trained on them,
- *     and they have chosen the settings of the other models
+ *     and they were used to tune the other models' hyperparameters
  * @param alone score of the best model that the partner can train without the common one
  * @param common score of the common model
  * @param adapted score of the adapted model; NaN if there is none
- * @param kept score of the choice between the two. Each half of the samples is scored with the
- *     model that the other half selects, to avoid selection bias
- * @param gain of that choice over the partner alone; empty if the samples are too few
- * @param adaptationGain of the adapted model over the common one; likewise
+ * @param kept score of selecting between the common and the adapted model. Each half of the samples
+ *     is scored with the model that the other half selects, to avoid selection bias
+ * @param gain the confidence interval of {@code kept} minus {@code alone}; empty if the samples are
+ *     too few
+ * @param adaptationGain the confidence interval of {@code adapted} minus {@code common}; empty if
+ *     there is no adapted model, or the samples are too few
  * @param skipped why there is no adapted model
- * @param unlimited score of the blend that the device's size or compute limit rules out, if it does
+ * @param unlimited score that a blend would reach without the size and compute limits; empty unless
+ *     they restrict the blend
  * @param aloneModel the best model that the partner can train alone
- * @param model the one to keep, chosen on all samples
+ * @param model the model to keep, chosen on all samples
  */
 public record Personalisation(
     String metric,
@@ -86,7 +89,8 @@ public record Personalisation(
     TrainedModel model) {
 
   /**
-   * Smaller tables get no ensemble. On four benchmarks, it scored over 0.01 below the common model.
+   * The fewest rows for an ensemble. With fewer, it scored over 0.01 below the common model on four
+   * benchmarks.
    */
   static final int MIN_BLENDED_ROWS = 150;
 
@@ -115,7 +119,7 @@ public record Personalisation(
 
   private static final String TOO_FEW = "too few samples to tell";
 
-  /** Scores that differ by less count as equal. */
+  /** Two scores count as equal if their difference is within this margin. */
   private static final double NEGLIGIBLE = 0.01;
 
   /**
@@ -130,17 +134,17 @@ public record Personalisation(
     }
   }
 
-  /** The samples to score on, as inputs of the network. */
+  /** The samples to score on, after preprocessing. */
   private record Tested(Dataset samples, boolean isUnseen) {}
 
   /**
    * Adapts a run's model, and compares it with what the partner can do alone. The scores are those
    * of the models after any quantisation.
    *
-   * @param initial the parameters that a partner alone would start from
+   * @param initial the initial parameters of the baseline that the partner trains alone
    * @param own training data, before preprocessing
-   * @param test further data of the same partner, if it has any
-   * @param pause called between steps of training
+   * @param test the partner's test data, if it has any
+   * @param pause a hook that is called between training steps, and may block to let other work run
    * @throws DataFormatException if the data do not fit the run, or are too few to hold some out
    */
   public static Personalisation of(
@@ -158,8 +162,8 @@ public record Personalisation(
   }
 
   /**
-   * Ensembles the common model with local ones. The ensemble is kept, unless the rows do not allow
-   * one, or test data clearly favour the common model.
+   * Ensembles the common model with local ones. The ensemble is kept, unless the rows are too few
+   * or autocorrelated, or test data clearly favour the common model.
    */
   static Personalisation blend(
       DeviceBudget budget,
@@ -172,8 +176,8 @@ public record Personalisation(
     Dataset rows = preprocess.apply(own);
     Dataset all = RareValueSuppression.clipOutliers(sample(rows));
     boolean areAlike = Neighbours.areAlike(rows, common.data().columns());
-    // With similar neighbours, a random split would let the local baseline overfit, and so
-    // exaggerate the gain from federation.
+    // If consecutive rows are correlated, hold out whole blocks. Otherwise a random split would let
+    // the local baseline overfit, and so exaggerate the gain from federation.
     Datasets.Parts parts = areAlike ? holdOutBlocks(all) : holdOut(all);
     Predicate<Blend> fits = blend -> budget.holds(common.blended(blend));
     Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all, fits);
@@ -218,7 +222,10 @@ public record Personalisation(
     return parts;
   }
 
-  /** Compares a network that cannot be blended with the same one that the partner trains alone. */
+  /**
+   * Compares a common model that cannot be ensembled with the same architecture trained on the
+   * partner's data alone.
+   */
   private static Personalisation withoutBlend(
       TrainingPlan run,
       TrainedModel common,
@@ -255,10 +262,11 @@ public record Personalisation(
   }
 
   /**
-   * Corrects a last layer that was fitted in closed form for the partner's class shares (label
-   * shift).
+   * Corrects the model for the partner's class priors (label shift). Its last layer must have been
+   * fitted in closed form.
    *
-   * @return empty if they are the common ones, or test data clearly favour the common model
+   * @return the corrected model; empty if the priors are the same, or the common model scores
+   *     clearly better
    */
   static Optional<TrainedModel> withOwnShares(
       TrainedModel common, Dataset own, Optional<Dataset> test) {
@@ -314,7 +322,9 @@ public record Personalisation(
   }
 
   /**
-   * @param wins whether a gain over the common model is reason to keep the adapted one
+   * Scores the local, common and adapted models, and selects the common or the adapted one.
+   *
+   * @param wins decides from its gain over the common model whether the adapted model is kept
    */
   private static Personalisation compare(
       TrainedModel common,
@@ -357,7 +367,10 @@ public record Personalisation(
         adapts ? adapted.model : common);
   }
 
-  /** The parameters that a partner alone would start from: none that others have trained. */
+  /**
+   * The initial parameters of the baseline that a partner trains alone. They must not include what
+   * other partners have contributed in earlier runs.
+   */
   public static float[] initial(EventLog log, TrainingPlan run) {
     return run.continuesFrom().isPresent() && !run.algorithm().solvesHead()
         ? run.initialParameters()
@@ -365,7 +378,7 @@ public record Personalisation(
   }
 
   /**
-   * Writes the kept model as ONNX, whole or not at all.
+   * Writes the kept model atomically as ONNX.
    *
    * @throws UserError if that fails
    */
@@ -404,7 +417,7 @@ public record Personalisation(
     return json;
   }
 
-  /** Tells the owner the {@link #report}, and adds it to the common model's card. */
+  /** Shows the {@link #report}, and adds it to the common model's card. */
   void tell(ModelCard card, Notifier say) {
     List<String> report = report();
     say.info("%s, %s", model.run(), report.getFirst());
@@ -457,7 +470,7 @@ public record Personalisation(
     return lines;
   }
 
-  /** Formats a score. */
+  /** Formats a score with three decimals, or NaN as a dash. */
   public static String text(double score) {
     return Double.isNaN(score) ? "-" : Figures.decimals(score, 3);
   }

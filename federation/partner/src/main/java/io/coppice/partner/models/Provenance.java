@@ -22,8 +22,8 @@ import java.util.stream.Stream;
 
 /**
  * Decides whether a partner may use the models of a run. Each run in its chain of retrainings must
- * provably start from the previous one's model. The owner must have agreed to those that name this
- * partner. Thread-safe.
+ * provably start from the previous one's model. The data's owner must have consented to each of
+ * these runs that lists this partner as a participant. Thread-safe.
  */
 /*
  * This is separate from consent to training. An owner may agree to train from weights with a
@@ -45,8 +45,8 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /**
-   * Checks where the initial weights of a run come from; the run may be unfinished. This can take
-   * an audit of each earlier run, so a success is stored.
+   * Checks where the initial weights of a run come from; the run may be unfinished. A successful
+   * result is cached on disk, because the check may have to replay every earlier run.
    *
    * @return why its models must not be used, in one sentence; empty if they may
    */
@@ -60,10 +60,10 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /**
-   * Recomputes the model after a round from signed records, never from a checkpoint. Ask {@link
-   * #doubt} about its initial weights.
+   * Recomputes the model after a round from signed records, never from a checkpoint. It does not
+   * check where the initial weights come from; {@link #doubt} does.
    *
-   * @param round -1 for the model that the run began with
+   * @param round the round's number, or -1 for the run's initial model
    * @throws Violation if a record is wrong or missing
    */
   public Lineage.Replay replay(TrainingPlan run, int round) throws InterruptedException {
@@ -91,7 +91,7 @@ public record Provenance(PartnerHome home, EventLog log) {
     return origin;
   }
 
-  /** A run and the ancestors that it claims, oldest first, as far as the log has them. */
+  /** A run and the ancestors that it claims, oldest first, as far as the Kafka log has them. */
   private List<TrainingPlan> chain(TrainingPlan run) {
     Map<String, TrainingPlan> unseen = new HashMap<>();
     TrainingPlans.all(log).forEach(plan -> unseen.put(plan.id(), plan));
@@ -109,7 +109,7 @@ public record Provenance(PartnerHome home, EventLog log) {
     if (stored.isPresent()) {
       return stored.get();
     }
-    if (isNameTaken) { // otherwise a forged run could replace the models of that name
+    if (isNameTaken) { // a forged run could reuse an id to replace that run's models
       throw new UnverifiedException(
           "Run " + run.id() + " is not the run that began your series of this name.");
     }
@@ -128,8 +128,8 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /**
-   * Whom the owner must trust for a run's partners. Unknown ones could be the operator's fakes, and
-   * could have trained any weights.
+   * Returns whom the owner must trust that a run's participants are real. The operator could have
+   * invented unknown participants (a Sybil attack), and so have produced any weights.
    */
   private Trust partners(TrainingPlan run) throws UnverifiedException {
     if (home.isAmong(run.partners())) {
@@ -151,10 +151,10 @@ public record Provenance(PartnerHome home, EventLog log) {
     if (home.isAmong(run.partners())
         && !isKeeper(run)
         && Lineage.isConfirmedByKeepers(log, run, earlier)) {
-      return Trust.KEEPERS; // the owner has agreed to trust these keepers
+      return Trust.KEEPERS; // the owner relies on the partners who unmask and sign the sums
     }
     if (!isKeeper(earlier) && VerifiedLinks.isStored(home, run, earlier)) {
-      return Trust.NOBODY; // the agent made the same check before it joined
+      return Trust.NOBODY; // this partner verified the initial weights before it joined
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       if (Lineage.check(evidence, run, earlier, updates(earlier), 1).isEmpty()) {
@@ -163,8 +163,10 @@ public record Provenance(PartnerHome home, EventLog log) {
     } catch (Violation e) {
       throw new UnverifiedException(e);
     }
-    // Without evidence, a new partner must rely on the signatures of earlier keepers. Others do so
-    // only in their own runs, because the operator could pick careless keepers.
+    // The earlier run cannot be replayed, so only the signatures of the keepers (the partners who
+    // unmask the sums) vouch for the weights. A new partner has to accept them. Other partners
+    // accept them only for runs that they take part in, because the operator could pick careless
+    // keepers.
     boolean isNewcomer =
         ancestors.stream().map(TrainingPlan::partners).noneMatch(home::isAmong)
             && new ModelStore(home).best().isEmpty();

@@ -18,11 +18,12 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Recognises the rows behind a personal model, so that a later export shows whether any was erased.
+ * Hashes of the rows from which a personalised model was built. They show whether a row has since
+ * been deleted from the data, in which case the model must be replaced.
  *
  * @param rows a hash of each row's features; without its label, so that swapped labels do not look
  *     like erasures
- * @param people a hash of each person that a column names
+ * @param people a hash of each person's id, if the data have an id column
  * @param trained how many of the rows are training data; they come first
  */
 record RowHashes(List<Long> rows, Set<Long> people, int trained) {
@@ -31,8 +32,9 @@ record RowHashes(List<Long> rows, Set<Long> people, int trained) {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /**
-   * Hashes data before preprocessing, by those columns of a model that they have. Test data count,
-   * because each export may split the rows again.
+   * Hashes the raw rows, using only the columns that are inputs of the model. Test rows are
+   * included, because a row may move between training and test data when the data are exported
+   * again.
    */
   static RowHashes of(Dataset train, Optional<Dataset> test, DataSpec model) {
     List<Long> rows = new ArrayList<>();
@@ -55,10 +57,10 @@ record RowHashes(List<Long> rows, Set<Long> people, int trained) {
   }
 
   /**
-   * Whether newer data lack one of these rows.
+   * Whether newer data lack one of these training rows or people.
    *
-   * @param mayBeConverted whether a column looks different, which would change most hashes. If it
-   *     has, only missing people or fewer rows show an erasure
+   * @param mayBeConverted whether a column may have been converted, for example to another unit. If
+   *     so, and most hashes differ, only a missing person or a lower row count counts as a deletion
    */
   boolean areErasedIn(RowHashes newer, boolean mayBeConverted) {
     Map<Long, Integer> left = new HashMap<>();

@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 
-/** Gives repeated work a small share of the device's time. Not thread-safe. */
+/**
+ * Limits the share of time spent on a repeated task, by requiring a pause after each execution. Not
+ * thread-safe.
+ */
 final class Throttle {
 
   /** A pause is this many times as long as the work before it. */
@@ -24,7 +27,9 @@ final class Throttle {
     return !clock.instant().isBefore(opensAt);
   }
 
-  /** Does the work now, and then stays closed for a pause, even if the work fails. */
+  /**
+   * Runs the work now. {@link #isOpen} is then false until the pause ends, even if the work failed.
+   */
   void run(Runnable work) {
     Instant start = clock.instant();
     try {

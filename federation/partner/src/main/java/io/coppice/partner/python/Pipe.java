@@ -30,7 +30,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.apache.avro.specific.SpecificRecord;
 
-/** The connection to a Python script. Any thread may use it. */
+/** The connection to the Python script that started this process. Any thread may use it. */
 /*
  * A message is a count of parts, and each part with its length; these numbers have 32 bits,
  * big-endian. The first part is a JSON object with a "type". The others are little-endian arrays.
@@ -44,7 +44,7 @@ public final class Pipe {
 
   private static final int PROTOCOL = 1;
 
-  /** What the script has sent. */
+  /** A message from the script: a JSON header, and any binary arrays. */
   public record Message(JsonNode fields, List<ByteBuffer> arrays) {
     public String type() {
       return fields.path("type").asText();
@@ -69,14 +69,16 @@ public final class Pipe {
   private final BlockingQueue<Message> answers = new LinkedBlockingQueue<>();
 
   /**
-   * Whether the script may block on a question. It may during start-up, when it has nothing to
-   * train.
+   * Whether the script may block while the user answers a consent question. That is allowed only
+   * during start-up, because later it must stay free to train.
    */
   private volatile boolean questionsBlock = true;
 
   /**
-   * @param onBreak runs when the pipe breaks. It must end the process, because calls would wait
-   *     forever
+   * Wraps the streams from and to the script.
+   *
+   * @param onBreak runs when the pipe breaks. It must end the process, because pending calls would
+   *     otherwise wait forever
    */
   public Pipe(InputStream in, OutputStream out, Runnable onBreak) {
     this.in = new DataInputStream(new BufferedInputStream(in));
@@ -155,7 +157,9 @@ public final class Pipe {
     return take(replies);
   }
 
-  /** Waits despite interrupts, because the next caller would get this response. */
+  /**
+   * Waits for a response even if interrupted, because the next caller would otherwise receive it.
+   */
   private static Message take(BlockingQueue<Message> responses) {
     try {
       return responses.take();
@@ -175,7 +179,7 @@ public final class Pipe {
     return call(message("done"));
   }
 
-  /** Ends the task with a sentence that the script raises. */
+  /** Ends the task with an error message, which the script raises as an exception. */
   public void fail(Throwable failure) {
     send(message("failed").put("text", PlainText.lines(UserError.sentence(failure))));
   }

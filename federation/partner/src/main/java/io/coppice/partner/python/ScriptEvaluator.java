@@ -22,7 +22,10 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
 
-/** {@code coppice.evaluate}: tests the models of a run with the operator's script. */
+/**
+ * Implements Python's {@code coppice.evaluate}, with which a run's operator evaluates the run's
+ * models in its own script.
+ */
 final class ScriptEvaluator implements RunFollower.Listener {
   private final EventLog log;
   private final TrainingPlan run;
@@ -35,7 +38,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
     this.script = script;
   }
 
-  /** Refuses runs that somebody else evaluates. */
+  /** Rejects runs that {@code coppice host} or the participants already evaluate. */
   static void check(TrainingPlan run) {
     if (run.hasLayers() || !run.algorithm().trainsNetwork()) {
       throw UserError.badInput(
@@ -67,7 +70,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
         if (state.isOver() && state.closedRounds() == 0) {
           throw VerifiedWeights.noModel(run);
         }
-        if (follower.fold().hasModel()) { // also the checkpoint that it starts from
+        if (follower.fold().hasModel()) { // covers a loaded checkpoint, which folded() misses
           RunModel model = follower.fold().model();
           boolean isLast = state.isOver() && model.round() == state.lastClosedRound();
           if (isLast || run.isEvaluated(model.round())) {

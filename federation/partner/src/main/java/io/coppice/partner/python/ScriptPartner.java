@@ -16,7 +16,10 @@ import java.util.Optional;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
-/** {@code coppice.join}: a partner whose trainer is a Python script. */
+/**
+ * Implements Python's {@code coppice.join}: runs a {@link PartnerNode} that a Python script trains
+ * for.
+ */
 public final class ScriptPartner {
   private final Pipe pipe;
   private final Pipe.Message options;
@@ -37,7 +40,10 @@ public final class ScriptPartner {
     return home;
   }
 
-  /** Takes part until the script has its weights, and no run needs it. */
+  /**
+   * Takes part in runs until the script has received the final weights, and no other run needs this
+   * partner.
+   */
   public void takePart(Approver approver) throws InterruptedException {
     Optional<String> wanted = options.text("run");
     ScriptTrainer trainer = new ScriptTrainer(pipe, out, () -> hashKey(home.key()), wanted);
@@ -75,7 +81,10 @@ public final class ScriptPartner {
     }
   }
 
-  /** The key of the samples' hashes. The script never sees the partner's own key. */
+  /**
+   * Derives the key with which the script hashes its samples, so that the script never sees the
+   * partner's private key.
+   */
   static byte[] hashKey(KeyPair partner) {
     try {
       Mac mac = Mac.getInstance("HmacSHA256");

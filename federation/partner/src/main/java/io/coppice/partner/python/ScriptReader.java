@@ -31,8 +31,9 @@ import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
- * Serves Python's {@code coppice.open} and {@code coppice.evaluate}. It reads one run, from an
- * exported audit bundle or through the relay.
+ * Serves Python's {@code coppice.open} and {@code coppice.evaluate}. It reads one run, either from
+ * an audit bundle (a directory of exported records) or through the relay (the HTTPS gateway to
+ * Kafka).
  */
 public final class ScriptReader {
   private final Pipe pipe;
@@ -64,7 +65,7 @@ public final class ScriptReader {
     log = member.map(joined -> EventLog.of(joined.cluster()));
   }
 
-  /** Does the task, and sends its result. */
+  /** Executes the script's request, and sends the result back through the pipe. */
   public void answer() throws InterruptedException {
     try (EvidenceSource source =
         log.isPresent() ? new KafkaEvidence(log.get()) : BundleEvidence.open(directory)) {
@@ -107,7 +108,8 @@ public final class ScriptReader {
 
   private List<RawValue> wantedEvents(EvidenceSource source, TrainingPlan run) {
     Topic topic = Topic.valueOf(task.text("topic").orElseThrow().toUpperCase(Locale.ROOT));
-    // Scripts expect each round's contributors, which large runs keep in another topic.
+    // Scripts expect each round to list its contributors. Large runs keep these lists in a separate
+    // Kafka topic, which ledger() returns.
     Topic whole = topic == Topic.ROUNDS ? run.ledger() : topic;
     return events(source, run, whole, task.text("kind").orElseThrow()).stream()
         .map(Pipe::json)
@@ -180,7 +182,7 @@ public final class ScriptReader {
     return switch (record) {
       case LedgerEntry entry -> (SpecificRecord) entry.getEvent();
       case MetricEntry entry -> (SpecificRecord) entry.getEvent();
-      // Leaves out the mask's bitmaps, which are large.
+      // Leaves out the pruning mask's bitmaps, which are large.
       case MaskPublished mask -> MaskPublished.newBuilder(mask).setLayers(List.of()).build();
       default -> record;
     };

@@ -60,6 +60,8 @@ final class ScriptTrainer implements Trainer, Tester {
   }
 
   /**
+   * Sends a run's definition to the script, which may refuse the run.
+   *
    * @param trains false if the script only tests the run's models
    */
   void prepare(TrainingRun run, boolean trains) {
@@ -70,7 +72,7 @@ final class ScriptTrainer implements Trainer, Tester {
     runs.put(run.getRunId(), TrainingPlan.of(run, 0));
   }
 
-  /** A run that was prepared. */
+  /** Returns the plan of a run that was passed to {@link #prepare} before. */
   TrainingPlan run(String id) {
     return runs.get(id);
   }
@@ -175,7 +177,7 @@ final class ScriptTrainer implements Trainer, Tester {
             auc.isNumber() ? OptionalDouble.of(auc.asDouble()) : OptionalDouble.empty()));
   }
 
-  /** Names a round for progress output, numbered as in 'run watch' and the audit. */
+  /** Labels a round for progress output. Rounds count from 0, as in {@code coppice run watch}. */
   private String title(String runId, int round) {
     return round < 0
         ? "before round 0"

@@ -21,11 +21,14 @@ import java.util.stream.Stream;
 
 /**
  * Prevents differencing attacks on a {@link Trainer}'s samples, which are known only by their
- * hashes: see {@link CohortHistory}. Each line of its file lists the samples added or removed since
- * the previous set.
+ * hashes. A <em>cohort</em> is the set of samples that a run uses. Any two cohorts must be equal or
+ * differ in many samples: see {@link CohortHistory}.
  */
 final class HashedCohorts {
-  /** All trainers use this name, because renaming it would lose the history of Python partners. */
+  /**
+   * The history file. Each line lists the samples added or removed since the previous cohort. Java
+   * trainers use this name too, because renaming it would lose the history of Python partners.
+   */
   private static final String FILE = "samples-python";
 
   private static final int MIN = DisclosureLimits.MIN_SAMPLES;
@@ -35,13 +38,16 @@ final class HashedCohorts {
   private final PartnerHome home;
   private final CohortHistory history = new CohortHistory(MIN, Stream.of());
 
-  /** Each sample's name by its number in the history: its hash, and a counter for duplicates. */
+  /**
+   * Maps a sample's number in {@link #history} to its name in the file. The name is the sample's
+   * hash, plus a counter that tells duplicates apart.
+   */
   private final Map<Integer, String> names = new HashMap<>();
 
   private final BitSet last = new BitSet();
   private final int known;
 
-  /** The numbers of the present samples. */
+  /** For each of the trainer's current samples, its number in {@link #history}. */
   private final int[] numbers;
 
   HashedCohorts(PartnerHome home, long[] hashes) {
@@ -61,7 +67,10 @@ final class HashedCohorts {
             .toArray();
   }
 
-  /** Chooses the samples for a run with secure aggregation, but without differential privacy. */
+  /**
+   * Returns the indices of the samples that are safe to use in a run with secure aggregation, but
+   * without differential privacy.
+   */
   int[] choose(Notifier say) {
     BitSet chosen = history.choose(bits(IntStream.range(0, numbers.length)), SECRET);
     int waiting = numbers.length - chosen.cardinality();
@@ -78,7 +87,7 @@ final class HashedCohorts {
     return IntStream.range(0, numbers.length).filter(i -> chosen.get(numbers[i])).toArray();
   }
 
-  /** Stores the chosen cohort before it is used. Call it at most once. */
+  /** Adds a cohort to the history file. Call it before training on the cohort, and at most once. */
   void remember(int[] cohort) {
     BitSet change = bits(IntStream.of(cohort));
     if (history.add(change)) {

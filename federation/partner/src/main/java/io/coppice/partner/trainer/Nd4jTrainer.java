@@ -38,11 +38,12 @@ public final class Nd4jTrainer implements Trainer {
   @FunctionalInterface
   public interface Network {
     /**
-     * Computes a batch.
+     * Computes the loss and its gradients for one batch.
      *
-     * @param inputs [batch size, ...]
-     * @param targets [batch size, ...]
-     * @param gradients gets the gradient of the loss for each parameter, with its name and shape
+     * @param inputs the batch's inputs, of shape [batch size, ...]
+     * @param targets the batch's targets, of shape [batch size, ...]
+     * @param gradients an empty map to fill with each parameter's gradient, under the parameter's
+     *     name and in its shape
      * @return the loss, as a mean over the batch
      */
     double backward(
@@ -60,13 +61,13 @@ public final class Nd4jTrainer implements Trainer {
   private final long[] hashes;
 
   /**
-   * Copies the samples as 32-bit floats.
+   * Creates a trainer with a float32 copy of the samples.
    *
    * @param initial the parameters by name, such as {@code hidden.weight}; those with at least two
    *     dimensions can be pruned
-   * @param inputs [samples, ...], scaled to mean 0 and deviation 1
-   * @param targets [samples, ...]
-   * @throws IllegalArgumentException if their numbers of samples differ
+   * @param inputs all inputs, of shape [samples, ...], scaled to mean 0 and standard deviation 1
+   * @param targets all targets, of shape [samples, ...]
+   * @throws IllegalArgumentException if inputs and targets differ in their number of samples
    */
   public Nd4jTrainer(
       Map<String, INDArray> initial, Network network, INDArray inputs, INDArray targets) {
@@ -104,9 +105,10 @@ public final class Nd4jTrainer implements Trainer {
   }
 
   /**
-   * Copies a vector, such as a run's result, into arrays with the names and shapes of the network.
+   * Copies a flat parameter vector, such as a run's result, into arrays with the names and shapes
+   * of the network.
    *
-   * @throws IllegalArgumentException if it has another length
+   * @throws IllegalArgumentException if its length is not the network's parameter count
    */
   public Map<String, INDArray> arrays(float[] vector) {
     checkArgument(
@@ -152,7 +154,7 @@ public final class Nd4jTrainer implements Trainer {
   }
 
   /**
-   * Calls the network once per batch, and takes a step of plain SGD on the active parameters.
+   * Calls the network once per batch, and takes a step of plain SGD on the unpruned parameters.
    *
    * @throws IllegalArgumentException if the network omits a gradient, or gives one of another shape
    */

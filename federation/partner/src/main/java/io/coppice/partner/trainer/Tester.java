@@ -13,6 +13,8 @@ public interface Tester {
   Optional<RoundEvaluated> test(
       String runId, int round, Mask mask, float[] parameters, String evaluator);
 
-  /** Tests a model on the training data; empty unless it predicts classes. */
+  /**
+   * Tests a model on the training data, to detect swapped labels; empty unless it is a classifier.
+   */
   Optional<ClassMetrics> testOwn(String runId, RunModel model);
 }

@@ -6,23 +6,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A network and its samples that you compute yourself. The partner decides which runs it joins and
- * which samples they use. It also masks the updates for secure aggregation, and counts the privacy
- * budget.
+ * Connects your own network, samples and training code to federated training. The partner (your
+ * {@code PartnerNode}) decides which runs it joins and which samples they use. It also masks the
+ * updates for secure aggregation, and tracks the privacy budget.
  *
- * <p>A vector has one value per parameter: the run's tensors in order, each row-major. Samples are
- * numbered from 0, and each counts as one person. Calls come from different threads, but never two
- * at once. Runs take turns, so keep no state between rounds. After an exception, the partner no
- * longer trains in that run.
+ * <p>Parameters and gradients are flat vectors: the run's tensors in order, each row-major. Samples
+ * are numbered from 0, and each counts as one person in privacy guarantees. Calls come from
+ * different threads, but never two at once. Rounds of different runs may interleave, so keep no
+ * state between rounds. After an exception, the partner no longer trains in that run.
  */
 public interface Trainer {
 
   /**
-   * Is called before a run's first round here, and again after restarts.
+   * Checks that a run fits your network. It is called before this partner's first round in the run,
+   * and again after restarts.
    *
-   * @param run {@code getModel().getTensors()} has the names and shapes of its parameters
-   * @throws IllegalArgumentException if the network does not fit. The operator sees that you stay
-   *     away, so this must not depend on the values of samples
+   * @param run the run's definition; {@code getModel().getTensors()} has the names and shapes of
+   *     its parameters
+   * @throws IllegalArgumentException if the network does not fit. The run's operator sees the
+   *     refusal, so it must not depend on the values of samples
    */
   void prepare(TrainingRun run);
 
@@ -30,11 +32,11 @@ public interface Trainer {
   int sampleCount();
 
   /**
-   * A hash of each sample's content that stays the same across restarts. It is asked before each
-   * round of a private run without differential privacy.
+   * A hash of each sample's content that stays the same across restarts. It is called before each
+   * round of a run with secure aggregation, but without differential privacy.
    *
-   * @return empty if samples cannot be recognised. Then you must change at least 50 of them at
-   *     once, or the difference of two sums could show one
+   * @return the hashes, or empty if you cannot provide stable ones. In that case, always change at
+   *     least 50 samples at once, because comparing summed updates could otherwise reveal one
    */
   Optional<long[]> sampleHashes();
 
@@ -42,8 +44,8 @@ public interface Trainer {
    * Leaves out samples that the summed updates could reveal without differential privacy, such as
    * those of a very rare class.
    *
-   * @param cohort the samples that the run may use
-   * @return those from which batches are drawn; by default, all
+   * @param cohort the indices of the samples that the run may use
+   * @return the subset from which batches are drawn; by default, all of them
    */
   default int[] usable(String runId, int[] cohort) {
     return cohort;
@@ -52,9 +54,9 @@ public interface Trainer {
   /**
    * Takes one step of plain SGD for each batch. Pruned parameters must stay zero.
    *
-   * @return vectors as long as {@link Round#parameters}
-   * @throws ConcurrentModificationException if a sample no longer has the hash that you gave; the
-   *     round then starts again
+   * @return the update, whose vectors are as long as {@link Round#parameters}
+   * @throws ConcurrentModificationException if a sample no longer has the hash that {@link
+   *     #sampleHashes} returned; the round then starts again
    */
   Update train(Round round);
 
@@ -62,25 +64,26 @@ public interface Trainer {
    * Replaces {@link #train} under differential privacy, where each batch has one sample. By
    * default, it calls that method for each sample. A sample that fails adds nothing.
    *
-   * @param sensitivity the fixed-point value of an L2 norm of 1
-   * @return minus the sum of the masked gradients. Each is first clipped to norm 1, multiplied by
-   *     the sensitivity and rounded towards zero
+   * @param sensitivity the fixed-point scale: the L2 norm that a gradient of norm 1 has once it is
+   *     encoded as integers
+   * @return the negated sum of the per-sample gradients, with zeros for pruned parameters. Each
+   *     gradient is first clipped to norm 1, multiplied by the sensitivity and rounded towards zero
    */
   default long[] clippedSum(Round round, double sensitivity) {
     return TrainerWork.clipEachSample(this, round, sensitivity);
   }
 
   /**
-   * What a round asks for. Do not change its arrays.
+   * The inputs for one round of local training. Do not change its arrays.
    *
-   * @param number from 0
-   * @param parameters to start from; pruned ones are zero
+   * @param number the round's number, counted from 0
+   * @param parameters the parameters to start from; pruned ones are zero
    * @param mask 1 for each active parameter, 0 for each pruned one
-   * @param batches the samples of each step, [steps][batch size]
-   * @param classWeights how much a sample of each class counts; empty if all count once
+   * @param batches the sample indices of each step, [steps][batch size]
+   * @param classWeights each class's weight in the loss; empty if the loss is unweighted
    * @param needsGradients whether the update must have gradients
    */
-  @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
+  @SuppressWarnings("ArrayRecordComponent") // instances are never compared
   record Round(
       String runId,
       int number,
@@ -95,10 +98,10 @@ public interface Trainer {
    * The result of a round.
    *
    * @param delta the parameters after the steps minus those before
-   * @param gradients summed over the steps, also of pruned parameters; may be empty unless the
-   *     round needs them
-   * @param loss the mean over the steps; only runs without secure aggregation publish it
+   * @param gradients the gradients summed over the steps, including those of pruned parameters; may
+   *     be empty unless {@link Round#needsGradients} is set
+   * @param loss the mean loss over the steps; only runs without secure aggregation publish it
    */
-  @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
+  @SuppressWarnings("ArrayRecordComponent") // instances are never compared
   record Update(float[] delta, float[] gradients, double loss) {}
 }

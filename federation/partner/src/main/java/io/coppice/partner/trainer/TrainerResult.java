@@ -41,7 +41,9 @@ import java.util.function.BiConsumer;
  * without blocking another run. Used by one thread.
  */
 public final class TrainerResult {
-  /** Refusals that are not final, because the owner's answer can lift them. */
+  /**
+   * The reasons for refusing a run that are not final, because the data's owner can still consent.
+   */
   private static final Set<AbsenceReason> QUESTIONS =
       Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DECLINED, AbsenceReason.RETIRED);
 
@@ -49,7 +51,10 @@ public final class TrainerResult {
       Set.of(AbsenceReason.DATA, AbsenceReason.NETWORK, AbsenceReason.SAMPLES);
   private static final Duration PAUSE = Duration.ofSeconds(2);
 
-  /** The parts of a running partner. */
+  /**
+   * The services of a running partner. Its agent trains, and its keeper helps to unmask the sums of
+   * secure aggregation. The log holds the runs' records in Kafka.
+   */
   public record Parts(
       PartnerHome home,
       EventLog log,
@@ -84,7 +89,10 @@ public final class TrainerResult {
   private Optional<String> failure = Optional.empty();
 
   /**
-   * @param wanted a run's id; empty for the first one to finish
+   * Prepares to wait for one run.
+   *
+   * @param wanted the run's id; empty for whichever run finishes first
+   * @param taker receives the run's id and its verified final weights
    */
   public TrainerResult(Parts partner, Optional<String> wanted, BiConsumer<String, float[]> taker) {
     this.partner = partner;
@@ -109,18 +117,18 @@ public final class TrainerResult {
   }
 
   /**
-   * The result, once the partner may leave.
+   * Returns the final weights. Call it after {@link #look} has returned true.
    *
-   * @throws UserError if there is none
+   * @throws UserError if the run gave this partner no verified weights
    */
   public float[] weights() {
     return weights.orElseThrow(() -> UserError.failed("%s", failure.orElseThrow()));
   }
 
   /**
-   * Whether to read the runs from the log again, as after a change in the agent's or keeper's
-   * activity. The log itself changes in every round, so it is watched only if that activity would
-   * not show the run's end.
+   * Whether the runs should be read from the log again. A change in the {@link Activity} triggers
+   * that. New log records arrive in every round, so they trigger it only when the activity would
+   * not show a run's end.
    */
   private boolean hasNews() {
     Set<String> training = partner.agent.activeRunIds();
@@ -200,8 +208,8 @@ public final class TrainerResult {
   }
 
   /**
-   * Takes the weights of the run that finished first by the log, so that all partners pick the
-   * same.
+   * Delivers the weights of the run that finished first. It uses the finish times in the log, so
+   * that all partners pick the same run.
    */
   private void takeFirst(List<TrainingPlan> candidates) throws InterruptedException {
     List<TrainingPlan> over =
@@ -267,7 +275,7 @@ public final class TrainerResult {
   private boolean needsPartner(RunState state) {
     RunDefinition run = state.run();
     if (state.isOver()) {
-      return true; // its keeper is about to delete the keys
+      return true; // stay until the keeper has deleted the run's keys
     }
     boolean isHalted =
         state.isStopped()

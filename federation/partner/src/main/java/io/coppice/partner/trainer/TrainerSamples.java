@@ -17,8 +17,9 @@ import java.util.stream.IntStream;
 /** Chooses which of a trainer's samples each round of one run uses. */
 final class TrainerSamples {
   /**
-   * This many samples may be dropped as rare, and still count towards the minimum. Otherwise a
-   * small site would refuse the run, and so reveal a rare class.
+   * How many samples that {@link Trainer#usable} drops still count towards the minimum sample count
+   * of a run. Otherwise a small site could fall below the minimum, and its refusal would reveal
+   * that it has a rare class.
    */
   private static final int RARE = 2 * RareValueSuppression.MIN_PEOPLE;
 
@@ -47,7 +48,8 @@ final class TrainerSamples {
   }
 
   /**
-   * Looks at the samples as they are now, and returns their number.
+   * Checks the trainer's samples for changes, updates which may be used, and returns the total
+   * count.
    *
    * @throws RefusedException if too few of them may be used
    */
@@ -70,8 +72,9 @@ final class TrainerSamples {
   }
 
   /**
-   * The batches of a round. Under secure aggregation they are drawn secretly. Otherwise an attacker
-   * could arrange two runs whose sums differ by exactly one update.
+   * Returns the sample indices of each batch in a round. Under secure aggregation, they are not
+   * derived from the run's public seed. With repeatable batches, an attacker could arrange two runs
+   * whose sums differ by exactly one partner's update.
    */
   int[][] batches(int round) {
     refresh();

@@ -20,7 +20,10 @@ import java.util.stream.LongStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Makes the updates of one run from what a {@link Trainer} returns, and checks what it can. */
+/**
+ * Calls a {@link Trainer} for each round of one run, validates its output, and builds the update to
+ * send.
+ */
 final class TrainerWork {
   private static final Logger LOG = LoggerFactory.getLogger(TrainerWork.class);
 
@@ -34,7 +37,8 @@ final class TrainerWork {
   private final long weight;
 
   /**
-   * The weights' importance for pruning, accumulated since it was last sent; null if there is none.
+   * Each weight's importance for pruning: its scaled squared gradient, summed over the rounds since
+   * the last upload. It is null if nothing has accumulated.
    */
   private float[] importance;
 
@@ -50,7 +54,7 @@ final class TrainerWork {
             : run.samplesPerRound();
   }
 
-  /** How much an update counts in the mean. */
+  /** The weight of this partner's update in federated averaging. */
   long weight() {
     return weight;
   }
@@ -127,7 +131,7 @@ final class TrainerWork {
     checkArgument(
         length <= sensitivity * round.batches().length,
         "The trainer's sum is longer than clipped gradients can make it.");
-    // Only a local warning, because a refusal would leak something about the samples.
+    // Only warn locally, because leaving the run would tell others something about the samples.
     if (length == 0) {
       say.warning(
           "zero-gradient",
@@ -141,7 +145,7 @@ final class TrainerWork {
     return ClientUpdate.of(model, new Values.Mean(delta), ClientUpdate.secondsSince(start));
   }
 
-  /** The default of {@link Trainer#clippedSum}. */
+  /** The default implementation of {@link Trainer#clippedSum}. */
   static long[] clipEachSample(Trainer trainer, Trainer.Round round, double sensitivity) {
     long[] sum = new long[round.parameters().length];
     for (int[] sample : round.batches()) {
@@ -160,7 +164,7 @@ final class TrainerWork {
         checkArgument(step.length == sum.length, "Its delta has %d values.", step.length);
         checkArgument(
             ClippedGradientSum.add(step, sensitivity, sum), "Its gradient is not finite.");
-      } catch (RuntimeException e) { // a refusal would show that this sample is here
+      } catch (RuntimeException e) { // leaving the run would reveal that this sample exists
         LOG.warn("sample {} is left out: {}", sample[0], e.toString());
       }
     }

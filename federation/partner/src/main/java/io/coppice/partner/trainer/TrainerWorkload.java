@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Lets a {@link Trainer} compute for a partner's agent, one call at a time. */
+/** Adapts a custom {@link Trainer} to the agent, the partner's service that takes part in runs. */
 public final class TrainerWorkload implements Workload {
   private static final Logger LOG = LoggerFactory.getLogger(TrainerWorkload.class);
 
@@ -41,7 +41,9 @@ public final class TrainerWorkload implements Workload {
   private final Notifier say;
   private final Set<TrainingPlan> joined = ConcurrentHashMap.newKeySet();
 
-  /** Fair, so that runs take turns. */
+  /**
+   * Allows one call to the trainer at a time. The lock is fair, so that concurrent runs take turns.
+   */
   private final ReentrantLock turns = new ReentrantLock(true);
 
   public TrainerWorkload(Trainer trainer, PartnerHome home, Notifier say) {
@@ -71,7 +73,7 @@ public final class TrainerWorkload implements Workload {
   @Override
   public Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
       throws InterruptedException {
-    arrange(run); // first, so that an unfit run reserves no privacy budget
+    arrange(run); // first, so that a run that the trainer rejects reserves no privacy budget
     agent.consent().decideData(log, run, Optional.empty(), () -> false, () -> 0).enforce();
     TrainerSamples samples = new TrainerSamples(run, trainer, home, agent.consent(), say);
     int count = inTurn(run, samples::refresh);
@@ -110,7 +112,10 @@ public final class TrainerWorkload implements Workload {
         AbsenceReason.NETWORK, "You cannot take part in run %s: %s", run.id(), why);
   }
 
-  /** A failure of the owner's code becomes a refusal, because another attempt would not help. */
+  /**
+   * Calls the trainer under the lock. If the trainer throws, the partner stops training in this
+   * run, because a retry would not help.
+   */
   private <T> T inTurn(TrainingPlan run, Supplier<T> call) {
     turns.lock();
     try {
@@ -174,7 +179,7 @@ public final class TrainerWorkload implements Workload {
       try {
         LabelCheck.doubt(log, from, () -> inTurn(run, () -> tester.testOwn(run.id(), model)))
             .ifPresent(say);
-      } catch (RefusedException e) { // a public refusal could leak something about the labels
+      } catch (RefusedException e) { // leaving the run could leak something about the labels
         say.info(
             "Your labels were not checked with the model of %s: %s", from.getRun(), e.getMessage());
       }
@@ -185,7 +190,7 @@ public final class TrainerWorkload implements Workload {
       if (trainer instanceof Tester tester) {
         String agent = Voucher.agentOf(home.partner());
         inTurn(run, () -> tester.test(run.id(), round.round(), round.mask(), round.after(), agent))
-            // Counts by class could tell something about single samples.
+            // Drop the per-class counts, because they could reveal single samples.
             .map(figures -> RoundEvaluated.newBuilder(figures).setAnswers(null).build())
             .ifPresent(publish);
       }

@@ -15,9 +15,10 @@ public final class VerifiedWeights {
   private VerifiedWeights() {}
 
   /**
-   * The parameters after a round, in layout order; pruned ones are zero.
+   * Recomputes the parameters after a round from the run's signed records. They are flattened as
+   * described in {@link Trainer}, and pruned ones are zero.
    *
-   * @throws UserError if their origin is doubtful
+   * @throws UserError if the origin of the run's initial weights cannot be verified
    * @throws Violation if a record is wrong or missing
    */
   public static float[] of(Provenance provenance, TrainingPlan run, int round, Notifier say)

@@ -1,2 +1,5 @@
-/** Lets a partner train a network of its own. {@code Trainer} and {@code Nd4jTrainer} are API. */
+/**
+ * Lets a partner train a network of its own. Only {@code Trainer} and {@code Nd4jTrainer} are
+ * public API.
+ */
 package io.coppice.partner.trainer;
