@@ -6,11 +6,12 @@ import io.coppice.common.random.SplitMix64;
 
 /**
  * The endless order in which an agent uses its samples: one permutation of all samples after
- * another. A round takes the next {@code steps x batchSize}. So an epoch may end within a batch,
- * and an agent with few samples may use some twice in a round, as in the code of PruneFL's authors.
+ * another. A training round takes the next {@code steps x batchSize} samples. So an epoch may end
+ * within a batch, and an agent with few samples may use some twice in a round, as in the code of
+ * PruneFL's authors.
  *
- * <p>There is no state: after a restart an agent gets the same batches. Epoch e is {@link
- * SplitMix64#permutation} with {@code SplitMix64.seed(seed, SplitMix64.seed(agent), e)}.
+ * <p>There is no state: after a restart an agent gets the same batches. Epoch e is
+ * {@link SplitMix64#permutation} with {@code SplitMix64.seed(seed, SplitMix64.seed(agent), e)}.
  */
 public final class BatchSequence {
 
@@ -19,6 +20,8 @@ public final class BatchSequence {
   private final long agent;
 
   /**
+   * Creates the batch order of one agent, which is a training client.
+   *
    * @param samples number of the agent's samples, at least 1
    * @param seed the run's seed
    * @param agent the agent's name
@@ -34,7 +37,7 @@ public final class BatchSequence {
   /**
    * The samples of a round, batch after batch.
    *
-   * @param round from 0; all rounds must have the same size
+   * @param round the round's number, from 0; all rounds must use the same number of samples
    * @return {@code steps x batchSize} indices in [0, samples)
    */
   public int[] indices(int round, int steps, int batchSize) {

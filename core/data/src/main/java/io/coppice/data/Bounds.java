@@ -6,7 +6,7 @@ import java.util.function.IntToDoubleFunction;
 /**
  * The range to which the values of one network input are clipped.
  *
- * @param high at least {@code low}
+ * @param high the upper limit, at least {@code low}
  */
 public record Bounds(float low, float high) {
 
@@ -16,7 +16,8 @@ public record Bounds(float low, float high) {
    * The range from the fifth-lowest to the fifth-highest person's value, so that it reveals no
    * individual's extreme. Empty if fewer than five people have a value.
    *
-   * @param values by index of {@code persons}; NaN for a missing one
+   * @param values gives each sample's value, or NaN if it is missing
+   * @param persons the person id of each sample
    */
   public static Optional<Bounds> of(IntToDoubleFunction values, long[] persons) {
     Finder finder = new Finder();
@@ -30,8 +31,8 @@ public record Bounds(float low, float high) {
   }
 
   /**
-   * Clips a value. NaN counts as 0, because a malicious run could choose a scaling that turns one
-   * person's value into NaN.
+   * Clips a value. NaN counts as 0, because a malicious operator could otherwise expose one person,
+   * by choosing a scaling that turns only their value into NaN.
    */
   float clamp(float value) {
     return Math.clamp(Float.isNaN(value) ? 0 : value, low, high);

@@ -13,7 +13,7 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 
-/** Files of data sets, plain or gzip. */
+/** Lists and opens the files of data sets, which may be compressed with gzip. */
 public final class DataFiles {
 
   private DataFiles() {}
@@ -49,7 +49,10 @@ public final class DataFiles {
     }
   }
 
-  /** ZipFile does not compare checksums, so a changed byte would become a wrong number. */
+  /**
+   * Verifies the checksum of a ZIP entry. {@code ZipFile} does not, so a corrupt byte would
+   * silently become a wrong number.
+   */
   public static void checkSum(CheckedInputStream whole, ZipEntry entry) throws ZipException {
     if (whole.getChecksum().getValue() != entry.getCrc()) {
       throw new ZipException("wrong checksum of " + entry.getName());

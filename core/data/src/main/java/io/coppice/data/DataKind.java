@@ -37,8 +37,8 @@ public enum DataKind {
   }
 
   /**
-   * Whether runs have differential privacy unless the owner waives it. The larger networks for
-   * signals and images learn too little under noise for that default.
+   * Whether training uses differential privacy unless the data's owner opts out. It does not for
+   * signals and images, because their larger networks learn too little under the noise.
    */
   public boolean getsNoiseByDefault() {
     return switch (this) {

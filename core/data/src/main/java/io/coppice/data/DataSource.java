@@ -15,7 +15,7 @@ public record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> te
   /**
    * A source of unlabelled samples, which can be used only for prediction.
    *
-   * @param problem why nobody can train on them
+   * @param problem the error message for an attempt to train on them
    */
   public static DataSource unlabelled(String problem, Supplier<Dataset> samples) {
     return new DataSource(

@@ -29,24 +29,25 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The preprocessing that all agents of a run share: class indices, the table's columns in input
- * order, and their scaling. It is part of the run's definition, because agents would each derive a
- * different one from their own data. {@link Dataset#preprocess} applies it.
+ * The preprocessing that all agents (training clients) of a federated run share: class indices, the
+ * table's columns in input order, and their scaling. It is part of the run's definition, because
+ * agents would each derive a different one from their own data. {@link Dataset#preprocess} applies
+ * it.
  *
  * <p>Its JSON is the group {@code data} in a run's file, and the metadata of a model's file.
  *
- * @param label the column with the classes; empty if every agent finds it by itself
- * @param classes their names, in the order of the network's outputs; empty to predict a number
+ * @param label the name of the label column; empty if each agent detects it
+ * @param classes the class names, in the order of the network's outputs; empty for regression
  * @param shares how frequent each class is; empty if unknown
- * @param columns of a table; empty for images and arrays
+ * @param columns the feature columns of a table; empty for images and arrays
  * @param ignored columns that no agent uses; for information only
- * @param means of images and arrays, one per channel; empty if nothing is scaled
+ * @param means the mean of each channel of images and arrays; empty if nothing is scaled
  * @param deviations standard deviations, as many as {@code means}, not 0
- * @param leftOut an agent whose data has a larger share of unusable samples does not take part;
- *     null for the default
+ * @param leftOut the largest share of unusable samples with which an agent still takes part; null
+ *     for the default
  * @param pictures size, colours and aspect ratio of images; empty for the defaults
  * @param target the regression target; empty for classification
- * @param labelGaps cells of the label that mean a missing value; their rows are skipped
+ * @param labelGaps the codes that mean a missing label; rows with one are skipped
  * @param interval the time between two rows of a window: seconds for dates, else in the unit of the
  *     time column. Empty if it is unknown or irregular
  */
@@ -79,7 +80,8 @@ public record DataSpec(
           .build();
 
   /**
-   * Null means empty, as in JSON. Only the label must not be null.
+   * Validates the components. Null stands for a field that the JSON omits, and is allowed for all
+   * but the label.
    *
    * @throws IllegalArgumentException if a name occurs twice, or the lists do not match
    */
@@ -149,17 +151,17 @@ public record DataSpec(
     }
   }
 
-  /** For images and arrays whose values are not scaled. */
+  /** Creates the preprocessing for images or arrays whose values are not scaled. */
   public static DataSpec ofClasses(List<String> classes) {
     return ofTable(Optional.empty(), classes, List.of());
   }
 
-  /** For data whose classes are numbers from 0 and whose values are not scaled. */
+  /** Creates the preprocessing for unscaled data whose classes are numbered from 0. */
   public static DataSpec numbered(int classes) {
     return ofClasses(IntStream.range(0, classes).mapToObj(String::valueOf).toList());
   }
 
-  /** For a table whose classes or regression target will be added later. */
+  /** Creates the preprocessing for a table, still without classes or a regression target. */
   public static DataSpec ofColumns(
       Optional<String> label, List<Feature> columns, List<String> ignored) {
     return new DataSpec(
@@ -312,7 +314,7 @@ public record DataSpec(
     return edited(copy -> copy.pictures = Optional.of(format));
   }
 
-  /** The components that a copy may change. */
+  /** A mutable builder for modified copies. */
   private final class Copy {
     List<String> classes = classes();
     List<Double> shares = shares();

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * normalised by channel. A feature of a table is a channel of one value.
  *
  * <p>A data set starts with raw values and class names. {@link #preprocess} turns them into the
- * inputs and class indices of one run.
+ * inputs and class indices of one federated training run.
  */
 public final class Dataset {
 
@@ -51,9 +51,9 @@ public final class Dataset {
    * The size of a data set's samples, and its number of classes.
    *
    * @param channels 1 for grey, 3 for red, green, blue
-   * @param height rows
-   * @param width columns
-   * @param classes labels are in [0, classes)
+   * @param height the number of pixel rows; 1 for a table
+   * @param width the number of pixel columns, or of time steps in a window
+   * @param classes the number of classes; labels are in [0, classes)
    */
   public record Shape(int channels, int height, int width, int classes) {
 
@@ -100,8 +100,8 @@ public final class Dataset {
   /**
    * Images with one byte per value; 255 becomes 1.
    *
-   * @param pixels image after image: channel, row, column. Not copied, so the caller must not use
-   *     it again
+   * @param pixels the values of all images, each in the order channel, row, column. The array is
+   *     not copied, so the caller must not use it again
    * @param labels one label per image
    * @throws IllegalArgumentException if the arrays do not match or a label is out of range
    */
@@ -227,7 +227,7 @@ public final class Dataset {
 
   private DenseIds recordIds() {
     DenseIds subjects = people.subjectIds();
-    int[] known = new int[subjects.count()]; // an id in this view, plus one
+    int[] known = new int[subjects.count()]; // each subject's record id + 1; 0 if unseen
     int[] ids = new int[size()];
     int count = 0;
     for (int i = 0; i < ids.length; i++) {
@@ -302,7 +302,7 @@ public final class Dataset {
     return people.notes(test.people);
   }
 
-  /** Whether a sample has a usable label: a class that the run knows, or a regression target. */
+  /** Whether a sample has a usable label: one of the run's classes, or a regression target. */
   public boolean isKnown(int index) {
     return labels.isKnown(position(index));
   }
@@ -413,8 +413,8 @@ public final class Dataset {
   }
 
   /**
-   * Returns a copy of preprocessed data that caches the encoded rows of a small table, for training
-   * only. Encoding a row takes longer than a pruned network needs to train on it.
+   * Returns a copy of preprocessed data that caches the encoded rows of a small table. Use it for
+   * training only, where encoding a row takes longer than a pruned network's pass over it.
    */
   public Dataset cached() {
     long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * sampleSize());
@@ -432,7 +432,7 @@ public final class Dataset {
   }
 
   /**
-   * What a sample has in a column; empty for a missing value.
+   * The text of a sample's cell in a column; empty for a missing value.
    *
    * @throws DataFormatException if there is no such column
    */
@@ -471,9 +471,9 @@ public final class Dataset {
   }
 
   /**
-   * Returns a copy whose classes are unknown.
+   * Returns a copy without labels.
    *
-   * @param problem why the classes are unknown
+   * @param problem the error message for an attempt to use the labels
    */
   public Dataset withoutClasses(String problem) {
     return with(samples, channels(), Labels.unknown(labels.ids().length, problem), classes());
@@ -496,7 +496,7 @@ public final class Dataset {
   /**
    * Returns a copy with a weight for each class in training.
    *
-   * @param weights by class number
+   * @param weights the weight of each class, by class index
    */
   public Dataset weighted(List<Double> weights) {
     return new Dataset(shape, samples, labels.weighted(weights), people, view, notes);
@@ -538,10 +538,10 @@ public final class Dataset {
   }
 
   /**
-   * Preprocesses the data for a run with secure aggregation, whose operator may be malicious. Its
-   * choice of label cannot change which rows count as one person. The allowed share of unknown
-   * classes is the default or unlimited, because refusals at chosen limits would reveal the true
-   * share.
+   * Preprocesses the data for a run with secure aggregation, whose settings may come from a
+   * malicious operator. The choice of label cannot change which rows count as one person. The limit
+   * on samples of unknown classes is either the default or off, because an operator could otherwise
+   * learn their share by trying several limits.
    *
    * @throws DataFormatException as {@link #preprocess(DataSpec)}, or if the run reads a column that
    *     identifies people
@@ -632,12 +632,15 @@ public final class Dataset {
         all.samples, all.samples.labelsOf(spec, all.labels).without(samples.hasLabelGap(spec)));
   }
 
-  /** Returns these samples with the label of a run, or of the training data. */
+  /**
+   * Returns these samples, labelled by the given column. Data without a choice of labels are
+   * returned unchanged.
+   */
   public Dataset labelledBy(Optional<String> label, Optional<Target> target) {
     return samples.labelledBy(label, target.isPresent()).map(this::relabelled).orElse(this);
   }
 
-  /** This view of the same source, read with another label. */
+  /** Selects the same samples from {@code other}, which is the same source with another label. */
   public Dataset relabelled(Dataset other) {
     return new Dataset(other.shape, other.samples, other.labels, other.people, view, notes);
   }

@@ -3,20 +3,20 @@ package io.coppice.data;
 import java.util.function.IntToLongFunction;
 
 /**
- * Numbers the different keys of some samples from 0, in the order of their first occurrence. For a
- * million samples, a map of boxed keys would take five times the memory.
+ * Maps the distinct keys of samples to consecutive ids from 0, in the order of their first
+ * occurrence. It uses arrays, because a map of boxed keys would take five times the memory.
  *
- * @param ids by sample
- * @param count of different keys
+ * @param ids the id of each sample's key
+ * @param count the number of distinct keys
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 record DenseIds(int[] ids, int count) {
 
   static DenseIds of(int size, IntToLongFunction key) {
     int[] ids = new int[size];
     long[] keys = new long[size];
     int bits = Integer.SIZE + 1 - Integer.numberOfLeadingZeros(size);
-    int[] slots = new int[1 << bits]; // an id plus one; at most half are in use
+    int[] slots = new int[1 << bits]; // a hash table of id + 1, at most half full
     int count = 0;
     for (int i = 0; i < size; i++) {
       long own = key.applyAsLong(i);

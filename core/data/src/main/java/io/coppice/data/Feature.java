@@ -60,16 +60,17 @@ public sealed interface Feature {
   }
 
   /**
-   * A numeric column. By default it is one input, {@code (value - mean) / deviation}. With a {@link
-   * PiecewiseLinearEncoding}, each bin ("ramp") is an input, and the standardised value is an
-   * optional further one.
+   * A numeric column. By default it is one input, {@code (value - mean) / deviation}. With a
+   * {@link PiecewiseLinearEncoding}, each bin ("ramp") is an input, and the standardised value is
+   * an optional further one.
    *
-   * @param deviation above 0
+   * @param deviation the standard deviation, above 0
    * @param fill the value imputed for a missing one; empty for the mean of each input
    * @param gaps numbers that mean a missing value
-   * @param declared whether only its range is known, which the outer knots give
+   * @param declared whether the encoding comes from a declared range instead of statistics. The
+   *     outer bin edges then give that range
    * @param range the lowest and highest value that the schema expects, for warnings; may be empty
-   * @param unit for display only; may be empty
+   * @param unit the unit of measurement, for display only; may be empty
    */
   record Number(
       String name,
@@ -86,6 +87,8 @@ public sealed interface Feature {
     private static final int MAX_GAPS = 1000;
 
     /**
+     * Validates the components.
+     *
      * @throws IllegalArgumentException if a number is not finite, or the deviation is not above 0
      */
     public Number {
@@ -283,8 +286,9 @@ public sealed interface Feature {
    * A categorical column, one-hot encoded. One further input stands for missing values and all
    * unlisted categories.
    *
-   * @param gaps words that mean a missing value, unless they are among the values
-   * @param declared whether a schema lists it, or its numbers are codes
+   * @param gaps the texts that mean a missing value, unless they are listed in {@code values}
+   * @param declared whether a schema declares the column categorical, or its numbers were
+   *     recognised as category codes
    */
   record Category(
       String name,
@@ -294,6 +298,8 @@ public sealed interface Feature {
       implements Feature {
 
     /**
+     * Validates the components.
+     *
      * @throws IllegalArgumentException if there is no value, or one occurs twice
      */
     public Category {
@@ -309,7 +315,7 @@ public sealed interface Feature {
       this(name, values, List.of(), false);
     }
 
-    /** Tests whether a word is neither one of the values, nor a missing value. */
+    /** Tests whether a cell's text is neither a listed category nor a missing value. */
     public Predicate<String> unknownWords() {
       Vocabulary known = new Vocabulary(values);
       MissingValues missing = MissingValues.with(gaps);

@@ -7,7 +7,7 @@ import java.util.List;
  * The size and colour mode to which all agents convert their images.
  *
  * @param size height and width; empty if the network decides
- * @param colours used together with {@code size}; null for RGB
+ * @param colours the colour mode, which applies only together with {@code size}; null for RGB
  * @param fit what happens to images with another aspect ratio; null to crop
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
@@ -22,6 +22,8 @@ public record ImageFormat(List<Integer> size, Colours colours, ImageFit fit) {
   public static final ImageFormat DEFAULT = new ImageFormat(List.of(), null, null);
 
   /**
+   * Validates the components.
+   *
    * @throws IllegalArgumentException if the size is not two numbers above 0
    */
   public ImageFormat {

@@ -22,19 +22,19 @@ import java.util.stream.IntStream;
 
 /**
  * The labels of a data set. Files give class names, and the run assigns the class indices, because
- * an agent that lacks a class would number the others differently.
+ * a site that lacks a class would number the others differently.
  *
  * <p>For regression, each distinct target value is stored like a class.
  *
- * @param ids of each sample, an index into {@code classes}; {@link #NONE} if it has no class
+ * @param ids each sample's index into {@code classes}; {@link #NONE} if it has no label
  * @param wanted the training target of each class: its index, {@link #NONE} if the run does not
  *     know it, or a standardised value
- * @param weights of a sample in training, by class
- * @param target present for regression
- * @param problem why the classes are unknown; empty if they are known
+ * @param weights the training weight of each class
+ * @param target the scaling of the regression target; empty for classification
+ * @param problem the error message if the labels could not be determined; otherwise empty
  * @param withheld samples that must contribute nothing to an update
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 public record Labels(
     int[] ids,
     List<Name> classes,
@@ -44,7 +44,9 @@ public record Labels(
     String problem,
     BitSet withheld) {
 
-  /** Many numeric labels with fewer samples per distinct value suggest regression. */
+  /**
+   * Numeric labels suggest regression if they average fewer samples than this per distinct value.
+   */
   private static final int SAMPLES_OF_A_CLASS = 5;
 
   /** Numeric labels with up to this many distinct values may be classes. */
@@ -59,11 +61,13 @@ public record Labels(
   public static final int NONE = -1;
 
   /**
-   * @param place where the class occurs first, as the start of a message; may be empty
+   * A class name as it was read.
+   *
+   * @param place the location of its first occurrence, as a prefix for messages; may be empty
    */
   record Name(String name, String place) {}
 
-  /** Numbers by value, then words by alphabet. */
+  /** Sorts numeric names by value, followed by all other names alphabetically. */
   public static final Comparator<String> BY_NUMBER_OR_NAME =
       Comparator.comparing((String name) -> !isWhole(name))
           .thenComparing(name -> isWhole(name) ? Long.parseLong(name) : 0)
@@ -72,7 +76,7 @@ public record Labels(
   /**
    * Labels that are numbers from 0 to below {@code classes}.
    *
-   * @param place start of the message if one is not
+   * @param place the prefix of the error message for a label that is out of range
    */
   public static Labels numbered(String place, int[] labels, int classes) {
     for (int i = 0; i < labels.length; i++) {
@@ -118,7 +122,7 @@ public record Labels(
     return target.isPresent() ? 1 : Math.max(1, classes.size());
   }
 
-  /** The number of a sample's class. */
+  /** A sample's class index. */
   public int number(int sample) {
     return (int) targetValue(sample);
   }
@@ -127,7 +131,7 @@ public record Labels(
     return ids[sample] == NONE ? 1 : weights[ids[sample]];
   }
 
-  /** The name of a sample's class; empty if it has none, or nobody knows it. */
+  /** The name of a sample's class; empty if it has none, or the labels could not be determined. */
   public String name(int sample) {
     return ids[sample] == NONE ? "" : classes.get(ids[sample]).name();
   }
@@ -143,7 +147,10 @@ public record Labels(
     return isLabelled(sample) && (target.isPresent() || number(sample) != NONE);
   }
 
-  /** Returns these labels, or none at all if the classes are unknown. */
+  /**
+   * Returns these labels. If they could not be determined, returns labels that treat all samples as
+   * unlabelled instead of throwing.
+   */
   Labels orNone() {
     return problem.isEmpty() ? this : inOrder(ids, List.of());
   }
@@ -173,6 +180,8 @@ public record Labels(
   }
 
   /**
+   * Checks that the labels could be determined.
+   *
    * @throws DataFormatException if the classes are unknown
    */
   void check() {
@@ -222,7 +231,7 @@ public record Labels(
     return unweighted(ids, classes, scaled, Optional.of(scale));
   }
 
-  /** Returns a copy whose scaled numbers are clamped to the bounds. */
+  /** Returns a copy whose standardised regression targets are clipped to the bounds. */
   Labels clamped(Bounds bounds) {
     float[] limited = floats(wanted.length, c -> bounds.clamp(wanted[c]));
     return new Labels(ids, classes, limited, weights, target, problem, new BitSet());
@@ -301,7 +310,7 @@ public record Labels(
             .split(name.matches(".*[;,+&/].*") ? " *[;,+&/] *" : " +"));
   }
 
-  /** How many of some samples each class has. */
+  /** Counts the given samples by class name. */
   public Map<String, Long> counts(IntStream samples) {
     return samples.boxed().collect(Collectors.groupingBy(this::name, Collectors.counting()));
   }
@@ -320,8 +329,8 @@ public record Labels(
     /**
      * Adds a sample.
      *
-     * @param name of its class; empty if it has none
-     * @param place of the sample, as the start of a message
+     * @param name the sample's class name; empty if it has none
+     * @param place gives the sample's location, as a prefix for messages
      */
     public void add(String name, Supplier<String> place) {
       if (name.isEmpty()) {

@@ -24,6 +24,8 @@ public final class Microaggregation {
   private final float[] levels;
 
   /**
+   * Sorts the values into groups of at least five people.
+   *
    * @param persons the person that each value belongs to
    */
   public Microaggregation(float[] values, long[] persons) {
@@ -49,7 +51,8 @@ public final class Microaggregation {
       group.addAll(value.getValue());
       own.accept(value.getKey());
       if (group.size() >= RareValueSuppression.MIN_PEOPLE) {
-        // A frequent value stays exact. Otherwise its shift would show the few who have joined it.
+        // A value that five people share stays exact, because the group's mean would reveal the
+        // rarer values that were merged with it.
         boolean isFrequent = value.getValue().size() == RareValueSuppression.MIN_PEOPLE;
         highest[groups] = value.getKey();
         shared[groups++] = isFrequent ? value.getKey() : (float) own.getAverage();

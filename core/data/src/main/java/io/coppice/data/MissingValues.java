@@ -7,10 +7,10 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Cells that mean a missing value.
+ * Decides which cells of a table mean a missing value.
  *
- * @param words that the owner has stated, in lower case
- * @param numbers that a table has instead of a value, such as -9999
+ * @param words the text markers that the data's owner has declared, in lower case
+ * @param numbers the numeric markers, such as -9999
  * @param usual default markers such as {@code n/a}, except those that are categories here
  */
 public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> usual) {
@@ -68,8 +68,8 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
   /**
    * Whether a cell is a missing value.
    *
-   * @param text without blanks around it
-   * @param number NaN if the text is not a number
+   * @param text the cell's trimmed text
+   * @param number the cell's numeric value; NaN if the text is not a number
    */
   public boolean contain(String text, float number) {
     if (!Float.isNaN(number)) {
@@ -81,7 +81,7 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
     return isStated(text) || (mayBeUsual(text) && usual.contains(text.toLowerCase(Locale.ROOT)));
   }
 
-  /** Whether a word of a category stands for a missing value. */
+  /** Whether a cell with this text is a missing value. */
   public boolean contain(String word) {
     return contain(word, Notation.POINT.number(word));
   }

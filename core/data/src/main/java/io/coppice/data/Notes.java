@@ -44,7 +44,10 @@ public final class Notes {
     }
   }
 
-  /** Adds to the list at the {@code %s} of a sentence, so that one cause gets one line. */
+  /**
+   * Adds an item, such as a column name, to the list that replaces {@code %s} in the sentence.
+   * Items with the same sentence share one note.
+   */
   public void addItem(String sentence, String item) {
     add(Diagnostic.info(sentence, Diagnostic.ITEMS).withItems(List.of(item)));
   }
@@ -59,7 +62,7 @@ public final class Notes {
         .toList();
   }
 
-  /** Each cause once, with the warnings last. */
+  /** Merges notes that have the same cause, and sorts warnings last. */
   public static List<Diagnostic> ordered(Stream<Diagnostic> notes) {
     Notes merged = new Notes();
     notes.sorted(Comparator.comparing(Diagnostic::severity)).forEachOrdered(merged::add);

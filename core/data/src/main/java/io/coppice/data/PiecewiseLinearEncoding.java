@@ -13,15 +13,16 @@ import java.util.stream.IntStream;
 
 /**
  * The piecewise-linear encoding of a column of numbers (Gorishniy et al., "On Embeddings for
- * Numerical Features in Tabular Deep Learning", 2022). Between each two knots, a ramp rises from 0
- * to 1; its input is {@code (ramp - mean) / deviation}. A missing value gives zeros.
+ * Numerical Features in Tabular Deep Learning", 2022). The bin edges are called knots. Each bin has
+ * a "ramp", which rises from 0 to 1 across the bin, and becomes the network input {@code (ramp -
+ * mean) / deviation}. A missing value gives zeros.
  *
- * @param knots ascending, in the column's unit
- * @param means of each ramp, in [0, 1]; one fewer than knots
+ * @param knots the bin edges in ascending order, in the column's unit
+ * @param means the mean of each ramp, in [0, 1]
  * @param deviation the root of the ramps' summed variances, so that each column has variance 1
  * @param marksMissing whether one more input is 1 for a missing value, and otherwise 0
- * @param linear whether the standardised value is an input, too. A long tail has only one ramp,
- *     which is learned slowly under differential privacy
+ * @param linear whether the standardised value is an input, too. It helps with a long tail, whose
+ *     single ramp is learned slowly under differential privacy
  */
 public record PiecewiseLinearEncoding(
     List<Double> knots,
@@ -34,13 +35,15 @@ public record PiecewiseLinearEncoding(
   private static final int MAX_OF_A_TABLE = 1024;
   private static final int MIN_ROWS = 20;
 
-  /** With fewer rows for each input of a table, networks overfit. */
+  /** Limits a table to about one ramp per this many rows, because networks overfit with more. */
   private static final int ROWS_PER_INPUT = 16;
 
   /** The largest Euclidean norm of a column's inputs, so that no row dominates a gradient step. */
   private static final double MAX_NORM = 5;
 
   /**
+   * Validates the components.
+   *
    * @throws IllegalArgumentException if the lists do not match, or inputs could be large
    */
   public PiecewiseLinearEncoding {
@@ -104,13 +107,14 @@ public record PiecewiseLinearEncoding(
   }
 
   /**
-   * Finds the ramps for a histogram; the same ones on every machine. Knots are quantiles, and at
-   * least five rows lie at or beyond each outer knot.
+   * Derives the encoding from a histogram, deterministically. Knots are quantiles, and at least
+   * five rows lie at or beyond each outer knot.
    *
-   * @param histogram rows by value. Some values are published as knots, so at least five people
-   *     must share each
-   * @param missing rows without a value
-   * @param columns features of the table, at least 1; wide tables get fewer ramps for each
+   * @param histogram the number of rows with each value. Some values are published as knots, so at
+   *     least five people must share each
+   * @param missing the number of rows without a value
+   * @param columns the table's number of features, at least 1; wide tables get fewer ramps per
+   *     column
    * @return empty if fewer than five rows differ from the others
    */
   public static Optional<PiecewiseLinearEncoding> of(
@@ -152,7 +156,7 @@ public record PiecewiseLinearEncoding(
       means.add(Math.round(100 * sum / rows) / 100.0);
       variance += (squares - sum * sum / rows) / rows;
     }
-    // The margin covers the rounding.
+    // The 10 % margin keeps the deviation above its minimum after rounding.
     double deviation = Math.max(Math.sqrt(variance), 1.1 * leastDeviation(means));
     return Optional.of(
         new PiecewiseLinearEncoding(

@@ -6,8 +6,9 @@ import java.util.List;
 /**
  * How a value becomes a network's input: {@code (value - mean) / deviation}. Pixels are in [0, 1].
  *
- * @param means one per channel
- * @param deviations one per channel, not 0; -1 with a mean of 1 inverts the image
+ * @param means the mean of each channel
+ * @param deviations the standard deviation of each channel, not 0; -1 with a mean of 1 inverts the
+ *     image
  */
 public record PixelScaling(List<Double> means, List<Double> deviations) {
 
@@ -43,7 +44,7 @@ public record PixelScaling(List<Double> means, List<Double> deviations) {
   /**
    * Scales a sample in place.
    *
-   * @param plane values of a channel
+   * @param plane the number of values in one channel
    */
   public void apply(float[] values, int offset, int plane) {
     for (int c = 0, i = offset; c < means.size(); c++) {

@@ -9,7 +9,7 @@ import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
 
-/** Reads YAML files without features that nobody needs for settings. */
+/** Safe parser settings and readable error messages for YAML files. */
 public final class PlainYaml {
 
   private static final List<Map.Entry<String, String>> ADVICE =

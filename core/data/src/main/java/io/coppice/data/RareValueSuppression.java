@@ -24,12 +24,13 @@ import java.util.stream.Stream;
  * labels.
  */
 /*
- *  These are the usual rules of statistical disclosure control: suppress small cells, top-code
- *  extreme values, and round the others.
- *  They apply to the network's inputs, so no scaling or fill gets around them. They
- *  never refuse, because a refusal would tell a count.
+ *  These are the usual rules of statistical disclosure control: suppress rare categories, clip
+ *  extreme values, and round the others. They apply to the network inputs, so that a malicious
+ *  choice of scaling or imputation cannot bypass them. They never reject the data, because that
+ *  would reveal that a count is below five.
  *
- *  Differential privacy must not use them: the fifth person would change four other records.
+ *  Differential privacy must not use these rules. Adding a fifth person would change the records of
+ *  four others, which breaks the sensitivity bound.
  */
 public final class RareValueSuppression {
 
@@ -65,8 +66,8 @@ public final class RareValueSuppression {
    * Applies all rules, for secure aggregation without differential privacy. The result's notes say
    * what has changed.
    *
-   * @param fitted preprocessed for the run's network
-   * @return may have fewer samples, or none
+   * @param fitted the samples, preprocessed for the run's network
+   * @return the protected samples, which may be fewer, or none
    */
   public static Dataset protect(Dataset fitted) {
     Dataset data = withoutRareSamples(withoutDominantPeople(fitted));
@@ -96,7 +97,7 @@ public final class RareValueSuppression {
    * Clips outliers for a run without secure aggregation. The run's scaling was computed without
    * them, so they could become inputs large enough to make training diverge.
    *
-   * @param fitted preprocessed for the run's network
+   * @param fitted the samples, preprocessed for the run's network
    */
   public static Dataset clipOutliers(Dataset fitted) {
     return clipOutliers(fitted, bounds -> bounds.widened().including(MAX_SAFE_INPUT));
@@ -109,9 +110,9 @@ public final class RareValueSuppression {
   }
 
   /**
-   * Applies {@link #protect} to the labels of validation samples. Their inputs are rounded like the
-   * training inputs instead. Among a hundred rows most values are rare, and suppressing those would
-   * overstate a good model's error several times.
+   * Applies {@link #protect} to the labels of validation samples, but rounds their inputs like the
+   * training inputs. In a small validation set most values are rare, so suppressing them would
+   * greatly overstate a model's error.
    *
    * @param training other rows of the same preprocessed data, from {@link #protect}
    */
@@ -149,8 +150,9 @@ public final class RareValueSuppression {
   }
 
   /**
-   * Drops the few people whom no frequent column of a one-hot group covers. Otherwise the bias
-   * gradient minus the gradients of those columns would isolate them.
+   * Finds columns that are already one-hot encoded, and drops the people in none of their frequent
+   * categories, if they are fewer than five. Otherwise the bias gradient minus the gradients of
+   * those columns would isolate them.
    */
   private static Dataset withoutUnflagged(Dataset data) {
 

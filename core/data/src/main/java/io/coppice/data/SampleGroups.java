@@ -27,7 +27,8 @@ public class SampleGroups {
   public record Names(String title, IntToLongFunction hashes) {}
 
   /**
-   * A video clip may hold up to a quarter, because leaked frames do more harm than an uneven split.
+   * A video clip may hold up to a quarter of the samples, because leaked frames do more harm than
+   * an uneven split.
    */
   private static final int MIN_CLIPS = 4;
 
@@ -58,6 +59,8 @@ public class SampleGroups {
   private volatile DenseIds subjects;
 
   /**
+   * Creates the grouping for {@code size} samples.
+   *
    * @param content a hash of each sample's values
    */
   public SampleGroups(int size, IntToLongFunction content) {
@@ -65,7 +68,7 @@ public class SampleGroups {
     this.content = content;
   }
 
-  /** For samples of {@code size} values without a table. */
+  /** Groups samples that have no identifier column by a hash of their {@code size} values. */
   static SampleGroups of(Samples source, int samples, int size) {
     IntToLongFunction content = sample -> hash(source, sample, size);
     return new SampleGroups(samples, content);
@@ -85,7 +88,7 @@ public class SampleGroups {
     return content.applyAsLong(sample);
   }
 
-  /** Keeps frames together, too. Call it before the samples are divided. */
+  /** Also keeps the frames of each video clip together. Call it before any split. */
   public final void keepTogether(Clips found) {
     clips = Optional.of(found);
   }
@@ -156,7 +159,10 @@ public class SampleGroups {
     return Optional.empty();
   }
 
-  /** Refuses a time series in which one row, or one person, changes the windows of others. */
+  /**
+   * Checks that time-series windows suit differential privacy: one person's rows must not affect
+   * the windows of others.
+   */
   protected void checkWindows() {}
 
   /** See {@link Dataset#cell}. */
@@ -173,7 +179,10 @@ public class SampleGroups {
     return Optional.empty();
   }
 
-  /** Whether successive samples nearly repeat each other, and nothing keeps them together. */
+  /**
+   * Whether successive samples are near-duplicates that no group keeps together, so that a random
+   * split would leak.
+   */
   public boolean areNeighboursAlike() {
     return false;
   }
@@ -199,7 +208,11 @@ public class SampleGroups {
     return groups;
   }
 
-  /** Joins the groups of samples with the same key, unless one becomes too large. */
+  /**
+   * Joins the groups of samples with the same key, unless one becomes too large.
+   *
+   * @param what describes these samples in notes for the user
+   */
   protected final boolean join(String what, IntToLongFunction key) {
     return join(what, key, MIN_GROUPS);
   }

@@ -67,9 +67,10 @@ public interface Samples {
   }
 
   /**
-   * All samples with the label of a run; empty if there is no choice of labels.
+   * Returns all samples, labelled by the given column; empty if these data offer no choice of
+   * labels.
    *
-   * @param label its column; empty to keep the present one
+   * @param label the label column's name; empty to keep the present one
    * @param isNumber whether the run is a regression
    */
   default Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
@@ -101,7 +102,7 @@ public interface Samples {
     return this;
   }
 
-  /** How a run should prepare {@code data}, a view of these samples. */
+  /** Suggests the preprocessing for {@code data}, a view of these samples. */
   default DataSpec propose(Dataset data, List<String> classes, Notes notes) {
     if (!areImages()) {
       Labels.noteNumbered(classes, notes);
@@ -118,7 +119,8 @@ public interface Samples {
    * The median raw value of each column with a piecewise-linear encoding. It reveals a wrong unit,
    * which the bounded inputs would hide.
    *
-   * @return by a column's first channel, standardised with the run's mean and standard deviation
+   * @return the medians, standardised with the run's statistics, and keyed by each column's first
+   *     channel
    */
   default Map<Integer, Double> mediansBehindRamps(int[] samples) {
     return Map.of();
@@ -129,10 +131,7 @@ public interface Samples {
     return Moments.of(RareValueSuppression.clipOutliers(data, Bounds::widened));
   }
 
-  /**
-   * For each column of only 0 and 1, in the order of the owner's table: which of these samples have
-   * a 1.
-   */
+  /** For each binary column, in table order, the set of these samples that have a 1. */
   default List<BitSet> flags(int[] samples) {
     return List.of();
   }
@@ -158,7 +157,7 @@ public interface Samples {
    * @param defaultScaling the customary normalisation of a benchmark such as CIFAR-10; empty for
    *     other images
    */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
+  @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
   record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> defaultScaling)
       implements Samples {
 
@@ -188,7 +187,7 @@ public interface Samples {
   }
 
   /** Measurements, one array per sample. */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
+  @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
   record OfFloats(float[][] images) implements Samples {
 
     /** Transposes if needed, because an array does not say which of its dimensions are channels. */
@@ -239,7 +238,7 @@ public interface Samples {
     }
   }
 
-  /** Values that are rounded at some positions in a sample. */
+  /** A view that rounds inputs for privacy. {@code levels} is keyed by the input's index. */
   record Rounded(Samples source, Map<Integer, Microaggregation> levels) implements Derived {
     @Override
     public void copy(int sample, float[] target, int offset) {
@@ -248,7 +247,7 @@ public interface Samples {
     }
   }
 
-  /** Values with limits for each position in a sample. */
+  /** A view that clips each input to its own bounds. */
   record Clamped(Samples source, List<Bounds> bounds) implements Derived {
 
     @Override
@@ -275,7 +274,7 @@ public interface Samples {
     }
   }
 
-  /** Values with a scaling for each channel, which has {@code plane} values. */
+  /** A view that scales each channel. {@code plane} is the number of values per channel. */
   record Scaled(Samples source, PixelScaling scaling, int plane) implements Derived {
 
     @Override

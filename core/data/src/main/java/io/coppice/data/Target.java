@@ -7,13 +7,15 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 /**
  * The scaling of a regression target. The network learns {@code (number - mean) / deviation}.
  *
- * @param deviation above 0
- * @param unit for display only; may be empty
+ * @param deviation the standard deviation, above 0
+ * @param unit the unit of measurement, for display only; may be empty
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record Target(double mean, double deviation, String unit) {
 
   /**
+   * Validates the components.
+   *
    * @throws IllegalArgumentException if a number is not finite, or the deviation not above 0
    */
   public Target {

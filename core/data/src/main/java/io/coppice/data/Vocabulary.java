@@ -25,7 +25,7 @@ public final class Vocabulary {
       exact.putIfAbsent(word, i);
       folded.putIfAbsent(folded(word), i);
     }
-    if (folded.containsKey("true") && folded.containsKey("false")) { // as PostgreSQL writes them
+    if (folded.containsKey("true") && folded.containsKey("false")) { // PostgreSQL's booleans
       folded.putIfAbsent("t", folded.get("true"));
       folded.putIfAbsent("f", folded.get("false"));
     }

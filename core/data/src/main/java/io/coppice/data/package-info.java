@@ -4,6 +4,7 @@
  *
  * <p>A <em>run</em> is one federated training, and its public <em>definition</em> holds its
  * settings. The data's <em>owner</em> does not trust the <em>operator</em> who writes that
- * definition.
+ * definition. An <em>agent</em> is the training client at one site, and a <em>partner</em> is an
+ * organisation that takes part.
  */
 package io.coppice.data;

@@ -17,7 +17,7 @@ import java.util.zip.ZipFile;
  * needed.
  *
  * @param where the archive or directory, for messages
- * @param names without {@code .npy}
+ * @param names the array names, without {@code .npy}
  */
 public record NumpyArrays(Path where, List<String> names, Function<String, NumpyArray> reader) {
 

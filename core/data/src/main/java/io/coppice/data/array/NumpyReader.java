@@ -25,9 +25,9 @@ import java.util.stream.IntStream;
  * on.
  */
 /*
- *  The first dimension counts the samples. Two dimensions are rows of features, three are grey
- *  images, four are images with their channels first or last. Bytes are pixels. Other numbers are
- *  measurements, which a run scales.
+ *  The first axis indexes the samples. A 2-D array holds rows of features, a 3-D array grey images,
+ *  and a 4-D array images with their channels first or last. Bytes are read as pixels. Other types
+ *  are read as measurements, which preprocessing standardises.
  */
 public final class NumpyReader {
 
@@ -153,11 +153,13 @@ public final class NumpyReader {
   /**
    * How the values of a sample are arranged.
    *
-   * @param channelsLast whether they come pixel by pixel
+   * @param channelsLast whether the order is row, column, channel (HWC)
    */
   private record Layout(int channels, int height, int width, boolean channelsLast) {
 
-    /** Where a value in the order channel, row, column is found. */
+    /**
+     * Converts an index in the order channel, row, column (CHW) to the index in the stored sample.
+     */
     int source(int value) {
       int plane = height * width;
       return channelsLast ? value % plane * channels + value / plane : value;

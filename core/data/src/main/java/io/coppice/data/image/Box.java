@@ -18,6 +18,8 @@ public record Box(int left, int top, int right, int bottom) {
   private static final int TRIES = 20;
 
   /**
+   * Validates the components.
+   *
    * @throws IllegalArgumentException if it has no area
    */
   public Box {
@@ -67,7 +69,10 @@ public record Box(int left, int top, int right, int bottom) {
         || bottom >= picture.bottom;
   }
 
-  /** For Coppice's own commands: the crop of this object, a square as far as the picture allows. */
+  /**
+   * For Coppice's own commands: returns the region that a classifier sees of the object in this
+   * box. It is a square with a margin around the box, limited to the picture.
+   */
   public Box crop(Box picture) {
     return square((int) Math.round(MARGIN * longerSide()), picture);
   }
@@ -86,7 +91,7 @@ public record Box(int left, int top, int right, int bottom) {
   /**
    * For Coppice's own commands: a random place in this picture whose crop shows no object.
    *
-   * @param side of the box to find
+   * @param side the side length of the square to find, in pixels
    * @return empty if the objects leave too little room
    */
   public Optional<Box> background(int side, List<Box> objects, RandomGenerator random) {

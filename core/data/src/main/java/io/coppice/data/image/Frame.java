@@ -11,10 +11,12 @@ import java.awt.image.BufferedImage;
  * @param rgb {@code [height, width, 3]}, row-major: red, green and blue from 0 to 255, as ffmpeg's
  *     {@code rgb24}. Coppice does not keep the array, so the next frame may reuse it
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 public record Frame(int width, int height, byte[] rgb) {
 
   /**
+   * Validates the components.
+   *
    * @throws IllegalArgumentException if a side is below 1, or the array has another length than
    *     {@code 3 * width * height}
    */

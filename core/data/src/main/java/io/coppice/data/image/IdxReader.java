@@ -45,7 +45,7 @@ final class IdxReader {
     return new Dataset(shape, new Samples.OfBytes(pixels.bytes(), shape.sampleSize()), numbered);
   }
 
-  @SuppressWarnings("ArrayRecordComponent") // never compared
+  @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
   private record Idx(int[] sizes, byte[] bytes) {}
 
   private static Idx idx(Path file, int magic, int dimensions, String what) {

@@ -9,7 +9,7 @@ import io.coppice.data.ImageFit;
  * @param pixels one byte per value, in the order channel, row, column
  * @param lowBytes the lower halves of 16-bit values, in the same order; empty with 8 bits
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes) {
 
   /** A rectangle in pixel coordinates, which may be fractional. */
@@ -85,7 +85,7 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
     return turned;
   }
 
-  /** The image with this many channels, 1 or 3. */
+  /** Converts the image to grey (1 channel) or RGB (3 channels). */
   Image in(int wanted) {
     if (wanted == channels) {
       return this;
@@ -105,7 +105,7 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
     return converted;
   }
 
-  /** A part that is inside the image. */
+  /** Crops the image to a box, which must lie inside it. */
   Image part(Box box) {
     Image part = new Image(channels, box.height(), box.width(), isDeep());
     for (int line = 0; line < channels * part.height; line++) {
@@ -119,7 +119,7 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
     return part;
   }
 
-  /** A part of the image in another size. */
+  /** Resamples an area of the image to the given size. */
   Image scaled(Area area, int newHeight, int newWidth) {
     Weights across = Weights.of(area.left, area.width, width, newWidth);
     Weights down = Weights.of(area.top, area.height, height, newHeight);
@@ -193,7 +193,10 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
     }
   }
 
-  /** The image in this size. */
+  /**
+   * Resizes the image. If the aspect ratio differs, it crops, pads or stretches as {@code fit}
+   * says.
+   */
   Image fitted(ImageFit fit, int newHeight, int newWidth) {
     if (height == newHeight && width == newWidth) {
       return this;

@@ -29,10 +29,10 @@ import javax.imageio.stream.ImageInputStream;
 import javax.imageio.stream.MemoryCacheImageInputStream;
 
 /**
- * A file with an image. Its content shows the format; its name may be wrong.
+ * An image file. Its format is detected from the content, because the extension may be wrong.
  *
- * @param name for messages
- * @param part empty for the whole image
+ * @param name the file's name in messages
+ * @param part the region to cut out; empty for the whole image
  */
 public record ImageFile(String name, Content content, Optional<Photo.Part> part) {
 
@@ -168,7 +168,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
       }
     } catch (DataFormatException e) {
       throw e;
-    } catch (IOException | RuntimeException e) { // decoders throw anything at broken files
+    } catch (IOException | RuntimeException e) { // decoders throw arbitrary exceptions
       boolean isCutOff = isEnd(e) || warnings.stream().anyMatch(ImageFile::isDamage);
       throw new UnusableException(
           this,

@@ -11,13 +11,15 @@ import java.io.ByteArrayInputStream;
  * Turns single images into inputs of a trained network, as {@code Datasets} does with whole data
  * sets.
  *
- * @param shape of the network's input
- * @param fit what happens to images with other proportions
- * @param scaling of the pixels, by channel
+ * @param shape the network's input shape
+ * @param fit how images with another aspect ratio are resized
+ * @param scaling the normalisation of each channel
  */
 public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
 
   /**
+   * Validates the components.
+   *
    * @throws DataFormatException if the network does not take images
    */
   public ImageInput {
@@ -37,8 +39,8 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
   /**
    * Decodes an image.
    *
-   * @param name for messages
-   * @param file JPEG, PNG, WebP, GIF, BMP or TIFF
+   * @param name the image's name in messages
+   * @param file the content of a JPEG, PNG, WebP, GIF, BMP or TIFF file
    * @return the network's input, in the order channel, row, column
    * @throws DataFormatException if it is not an image, or damaged
    */
@@ -49,7 +51,8 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
   /**
    * Decodes a region of an image.
    *
-   * @param isObject whether the network sees the region's {@linkplain Box#crop crop}
+   * @param isObject whether the region is an object's bounding box, which is first widened to a
+   *     {@linkplain Box#crop square with a margin}
    * @throws DataFormatException if it is not an image, or the region is not inside it
    */
   public float[] read(String name, byte[] file, Box region, boolean isObject) {

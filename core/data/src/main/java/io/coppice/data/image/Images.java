@@ -68,8 +68,8 @@ public final class Images implements Samples {
   /**
    * An image in a file.
    *
-   * @param className empty if it is unlabelled
-   * @param place start of a message about the sample
+   * @param className the image's class; empty if it is unlabelled
+   * @param place the sample's location, as a prefix for messages
    * @param row its index in the table of labels or identifiers
    */
   public record Sample(ImageFile file, String className, String place, int row) {
@@ -101,9 +101,11 @@ public final class Images implements Samples {
   }
 
   /**
-   * @param image empty if the file has none
+   * The outcome of decoding one file.
+   *
+   * @param image the decoded image; empty if decoding failed
    * @param problem why there is no image
-   * @param hash of the decoded image, which does not depend on other images
+   * @param hash a hash of the decoded image, which does not depend on other images
    */
   private record Result(Sample sample, Optional<Image> image, String problem, long hash) {
 
@@ -122,7 +124,7 @@ public final class Images implements Samples {
   }
 
   /** The bytes of all images, as {@link Image#pixels} and {@link Image#lowBytes}. */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
+  @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
   private record Pixels(byte[] high, byte[] low) {}
 
   /** Where the images come from; empty for those of an array. */
@@ -136,7 +138,7 @@ public final class Images implements Samples {
   /** Tells the user how the images are resized by default; empty if they are not. */
   private final String advice;
 
-  /** The images before a run wanted another format. */
+  /** The images as first read, before any conversion to a run's format. */
   private final Images original;
 
   /** Caches the images in the format of the latest run, for all its agents in this process. */
@@ -155,8 +157,9 @@ public final class Images implements Samples {
   /**
    * Images from an array, all of one size.
    *
-   * @param shape of an image with 1 or 3 channels
-   * @param bytes image after image: channel, row, column. Not copied
+   * @param shape the shape of one image, with 1 or 3 channels
+   * @param bytes the values of all images, each in the order channel, row, column. The array is not
+   *     copied
    */
   public static Dataset ofArray(Dataset.Shape shape, byte[] bytes, Labels labels) {
     Format format = new Format(shape.channels(), shape.height(), shape.width(), ImageFit.CROP);
@@ -167,7 +170,7 @@ public final class Images implements Samples {
   /**
    * Decodes images in parallel, and resizes them to one default size. Leaves out broken ones.
    *
-   * @param grouping finds the people, from each image's row and hash
+   * @param grouping groups the images by person, given each image's table row and hash
    * @throws DataFormatException if none is left
    */
   public static Dataset read(
@@ -215,7 +218,8 @@ public final class Images implements Samples {
    * Cuts the same named regions out of each image, and returns each as a sample.
    *
    * @param data images as they were read
-   * @param areObjects whether a network sees the {@linkplain Box#crop crop} of each region
+   * @param areObjects whether the regions are bounding boxes, which are first widened to a
+   *     {@linkplain Box#crop square with a margin}
    * @throws DataFormatException if the data are not image files, or no region is inside any
    */
   public static Dataset regions(Dataset data, Map<String, Box> regions, boolean areObjects) {
@@ -251,7 +255,7 @@ public final class Images implements Samples {
         .mapToDouble(size -> (double) size.width() / size.height());
   }
 
-  /** Many scanners write 12 bits into files with 16. */
+  /** Whether 16-bit images use only their lowest 12 bits, as those of many scanners do. */
   private static boolean usesOnly12Bits(byte[] high) {
     return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16);
   }
@@ -271,7 +275,7 @@ public final class Images implements Samples {
             i -> {
               Image image = images.apply(i).in(format.channels);
               System.arraycopy(image.pixels(), 0, all.high(), i * size, size);
-              if (isDeep) { // the same byte twice is the same brightness in 16 bits
+              if (isDeep) { // repeating an 8-bit value gives the same brightness in 16 bits
                 byte[] low = image.isDeep() ? image.lowBytes() : image.pixels();
                 System.arraycopy(low, 0, all.low(), i * size, size);
               }

@@ -15,9 +15,10 @@ import java.util.Optional;
 public final class Photo {
 
   /**
-   * A sample in a photo.
+   * A region of a photo that serves as one sample.
    *
-   * @param isObject whether the network sees the box's {@linkplain Box#crop crop}, or only the box
+   * @param isObject whether the box bounds an object, and is widened to a {@linkplain Box#crop
+   *     square with a margin}
    * @param region the user's name for the box; empty for one from a label file
    */
   public record Part(Photo photo, Box box, boolean isObject, String region) {
@@ -55,6 +56,8 @@ public final class Photo {
   private WeakReference<Image> decoded = new WeakReference<>(null);
 
   /**
+   * Opens a photo.
+   *
    * @throws DataFormatException if the file is not an image
    */
   public Photo(ImageFile file) {

@@ -16,7 +16,7 @@ import java.util.TreeMap;
  */
 public final class PublishedData {
 
-  /** MNIST, Fashion-MNIST and Kuzushiji-MNIST all have ten. */
+  /** MNIST, Fashion-MNIST and Kuzushiji-MNIST all have ten classes. */
   private static final int IDX_CLASSES = 10;
 
   private static final String IMAGES = "-images-idx3-ubyte";

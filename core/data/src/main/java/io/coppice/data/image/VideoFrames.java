@@ -14,14 +14,14 @@ import java.util.stream.LongStream;
  * Finds images that come from one video, so that near-duplicate frames do not leak into the test
  * data.
  *
- * @param pixels image after image
+ * @param pixels the pixels of all images, concatenated
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements SampleGroups.Clips {
 
   /**
-   * The first group is the clip: {@code yard_frame7.png}, {@code yard/frame7.png}, {@code
-   * clip3/7.png}.
+   * File names of video frames, whose first capturing group identifies the clip:
+   * {@code yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}.
    */
   private static final List<Pattern> NAMES =
       List.of(

@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
  * agents (Hsu, Qi, Brown: Measuring the Effects of Non-Identical Data Distribution for Federated
  * Visual Classification, 2019, in the class-wise form of Li et al.: Federated Learning on Non-IID
  * Data Silos, 2022). With a small alpha an agent sees few classes, with a large one all agents see
- * about the same. Repeated until every agent has enough samples.
+ * about the same. The draw is repeated until every agent has at least {@code least} samples.
  */
 record DirichletPartitioner(double alpha, int least) implements Partitioner {
 

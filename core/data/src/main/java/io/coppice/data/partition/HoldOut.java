@@ -11,8 +11,8 @@ import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 
 /**
- * Chooses test samples deterministically. Related samples, such as those of one person, stay on one
- * side of the split.
+ * Chooses test samples deterministically. Related samples, such as those of one person, form a
+ * group, which stays on one side of the split.
  */
 public final class HoldOut {
 
@@ -50,13 +50,17 @@ public final class HoldOut {
   }
 
   /**
-   * As {@link #latest}, for data that have a timeline, and whose classes came one after another.
+   * Holds out the latest groups of each class, for classes that were recorded one after another.
+   * The data must have a timeline.
    */
   public static BitSet latestOfEachClass(Dataset data, double share) {
     return latestOf(data, Partitioners.byClass(data), share);
   }
 
-  /** The second half of each class. Neighbours in a file are often of the same person. */
+  /**
+   * Selects the second half of each class in file order. It does not shuffle, because neighbouring
+   * samples often come from the same person.
+   */
   public static BitSet secondHalf(Dataset data) {
     BitSet half = new BitSet();
     for (List<int[]> groups : Partitioners.byClass(data)) {
@@ -75,7 +79,7 @@ public final class HoldOut {
     for (List<int[]> groups : strata) {
       List<int[]> newest = groups.stream().sorted(byTime).toList().reversed();
       int count = count(groups, share);
-      // Samples of one day stay together, unless that doubles the test data.
+      // Samples with the same timestamp stay together, unless that doubles the test data.
       int end =
           IntStream.range(count, Math.min(2 * count, groups.size()))
               .filter(i -> byTime.compare(newest.get(i - 1), newest.get(i)) != 0)

@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
  * @param clients the samples of each agent
  * @param initialPruningIndices the samples for pruning before round 0; may be empty
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 public record PartitionFile(Path file, int[][] clients, int[] initialPruningIndices)
     implements Partitioner {
 

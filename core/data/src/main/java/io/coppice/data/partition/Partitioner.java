@@ -11,12 +11,12 @@ public interface Partitioner {
   /**
    * Divides the samples.
    *
-   * @param data as {@link #prepare} returns it
-   * @param agents at least 1
-   * @param seed the same seed gives the same shares on every machine
+   * @param data the data set, as {@link #prepare} returns it
+   * @param agents the number of agents, at least 1
+   * @param seed the random seed; it gives the same partition on every machine
    * @return every agent's samples as indices into {@code data}, none of them twice
    * @throws IllegalArgumentException if the samples cannot be divided like this
-   * @throws DataFormatException if shares from a file do not fit the data
+   * @throws DataFormatException if a partition from a file does not fit the data
    */
   int[][] split(Dataset data, int agents, long seed);
 

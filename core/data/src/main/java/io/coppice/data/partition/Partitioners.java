@@ -109,9 +109,9 @@ public final class Partitioners {
   }
 
   /**
-   * Keeps samples with the same value in a column together. Each agent gets some of the values.
+   * Partitions by a column, each of whose values is a site. Each agent gets whole sites.
    *
-   * @param joined the common name of values that count as one site
+   * @param joined maps the name of each merged site to the combined name
    */
   private record GroupPartitioner(String column, Map<String, String> joined, int least)
       implements Partitioner {

@@ -23,14 +23,16 @@ import java.util.stream.Stream;
 
 /**
  * The rule by which a partner sets rows of its table aside for validation. Each row gets a rank
- * from 0 to 1, and low ranks are held out. Under one rule, a row's rank depends on no other row and
- * on no run.
+ * from 0 to 1, and low ranks are held out. A row's rank does not depend on other rows or on the
+ * training run, so held-out rows stay held out as the table grows.
  *
- * @param key the partner's secret, so that nobody else knows who is held out
+ * @param key the partner's secret hash key, so that nobody else knows who is held out
  * @param columns the columns that are hashed to recognise a row without an identifier
- * @param share ranks below it are held out; 0 until the rule is {@linkplain #fittedTo fitted}
+ * @param share the rank below which rows are held out; 0 until the rule is {@linkplain #fittedTo
+ *     fitted}
  * @param period if present, rows are ranked by their time instead of by a hash of their person
- * @param trained hashes of people whom runs have trained on while the table was too small to split
+ * @param trained hashes of people who are never held out, because runs trained on them while the
+ *     table was too small to split
  */
 public record ValidationSplit(
     long key, List<String> columns, double share, Optional<Period> period, Set<Long> trained) {
@@ -41,12 +43,15 @@ public record ValidationSplit(
   /** The share of a large table that is held out. */
   public static final double DEFAULT_SHARE = 0.1;
 
-  /** Ten more than the 50 people that a published metric needs, because a run may drop some. */
+  /**
+   * The fewest people to hold out. A published metric needs 50, and ten are spare because a run may
+   * drop some.
+   */
   private static final int MIN_HELD_OUT = 60;
 
   /**
-   * Enough people to validate even after an erasure, which removes 50 people at once to hide who
-   * was erased.
+   * The number of people to hold out of a larger table. It leaves enough after a request to erase
+   * someone's data, which removes 50 people at once to hide who asked.
    */
   private static final int SAFE_HELD_OUT = 110;
 
@@ -54,18 +59,19 @@ public record ValidationSplit(
   private static final int BLOCKS_PER_PERIOD = 500;
 
   /**
-   * The time that a table covered when it was first split. Its end is held out. Later rows are
-   * drawn in short blocks of time, because one fixed date would keep all of them from training.
+   * The time span that a table covered when it was first split. The last part of that span is held
+   * out. Newer rows are assigned pseudo-randomly in short blocks of time, because a fixed cut-off
+   * date would keep all of them from training.
    *
-   * @param end in the unit of the table's {@link Timeline}
-   * @param length in the same unit, above 0
+   * @param end the latest time, in the unit of the table's {@link Timeline}
+   * @param length the duration in the same unit, above 0
    */
   public record Period(double end, double length) {}
 
   /**
    * The initial rule of a partner that has never split its table.
    *
-   * @param table as it was read
+   * @param table the table before preprocessing
    */
   public static ValidationSplit of(long key, Dataset table) {
     List<String> columns =
@@ -74,10 +80,11 @@ public record ValidationSplit(
   }
 
   /**
-   * The rule for a run without differential privacy. The first table that is large enough fixes
-   * share and period. It looks at all rows, so differential privacy must not use it.
+   * Fits the held-out share and period to a table. They are fixed once, when the table is first
+   * large enough. Runs with differential privacy must not call this, because the result depends on
+   * all rows.
    *
-   * @param read the table as it was read
+   * @param read the table before preprocessing
    * @param mayUseTime whether a table with dates holds out its latest rows
    */
   public ValidationSplit fittedTo(Dataset read, boolean mayUseTime) {
@@ -99,7 +106,7 @@ public record ValidationSplit(
   /**
    * The rows to hold out, by {@link Dataset#position}.
    *
-   * @param table as it was read
+   * @param table the table before preprocessing
    */
   public BitSet heldOut(Dataset table) {
     if (!recognises(table)) {
@@ -125,8 +132,8 @@ public record ValidationSplit(
   }
 
   /**
-   * The rule for a run with differential privacy, whose rows must not change when the share is
-   * fitted later.
+   * Returns this rule with the default share. Runs with differential privacy use it, so that
+   * fitting the share later does not change their training rows.
    */
   public ValidationSplit withDefaultShare() {
     return new ValidationSplit(key, columns, DEFAULT_SHARE, period, trained);
@@ -150,7 +157,7 @@ public record ValidationSplit(
     int wanted = seen.size() >= 6 * SAFE_HELD_OUT ? SAFE_HELD_OUT : MIN_HELD_OUT;
     int classes = Math.min(2, table.groupedBy(i -> classOf(table, i)).length);
     Map<Integer, Integer> counts = new HashMap<>();
-    double enough = DEFAULT_SHARE; // also if no share would do
+    double enough = DEFAULT_SHARE; // also the fallback if no share holds out enough
     for (int person : people) {
       counts.merge(classOf(table, person), 1, Integer::sum);
       int[] usable =
@@ -171,8 +178,8 @@ public record ValidationSplit(
   }
 
   /**
-   * False if the end of the period has too few or too many rows, or if classes came one after
-   * another.
+   * Whether this rule holds out enough rows, but less than a third of each frequent class. A
+   * chronological split fails this if the classes were recorded one after another.
    */
   private boolean leavesMostOfEachClass(Dataset table) {
     BitSet heldOut = heldOut(table);

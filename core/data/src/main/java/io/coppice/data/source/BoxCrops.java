@@ -26,10 +26,10 @@ import java.util.stream.Stream;
  */
 final class BoxCrops {
 
-  /** In pixels. A box whose longer side is shorter shows nothing recognisable. */
+  /** The minimum for a box's longer side, in pixels. Smaller boxes show nothing recognisable. */
   private static final int MIN_SIDE = 6;
 
-  /** Data sets mark what their labellers have skipped with such a class. */
+  /** Matches class names such as {@code DontCare}, which mark regions that annotators skipped. */
   private static final String SKIPPED = "(?i)don'?t.?care|ignored?(.?regions?)?";
 
   /**
@@ -38,7 +38,7 @@ final class BoxCrops {
    */
   private static final int BACKGROUND_EVERY = 3;
 
-  /** Background that is used only if there is no other. */
+  /** Reserve background crops, which are used only if no other background crop was found. */
   private final List<Images.Sample> spare = new ArrayList<>();
 
   private final List<Images.Sample> samples = new ArrayList<>();
@@ -61,7 +61,9 @@ final class BoxCrops {
   }
 
   /**
-   * @param sheets several files may label one photo; none means that it shows no object
+   * Adds a photo's object crops, and possibly a background crop.
+   *
+   * @param sheets the photo's annotations from each label file; empty if it shows no object
    */
   void add(ImageFile file, List<Sheet> sheets) {
     Photo photo;
@@ -156,7 +158,10 @@ final class BoxCrops {
     return isScaled;
   }
 
-  /** The part of a box that is in its photo; empty if it is unknown where the object is. */
+  /**
+   * Converts an annotation to pixels, and clips it to the photo. Empty if its coordinates are
+   * invalid, or it lies mostly outside.
+   */
   private Optional<Box> inPixels(Mark mark, Sheet sheet, Box photo) {
     double across = hasSize(sheet) ? photo.width() / sheet.width() : 1;
     double down = hasSize(sheet) ? photo.height() / sheet.height() : 1;

@@ -207,7 +207,7 @@ final class BoxFolders {
         .collect(Collectors.toMap(String::valueOf, i -> lines.get(i).strip()));
   }
 
-  /** YOLO's settings name a folder or a list for each split. */
+  /** Reads the splits from YOLO's settings, which name a folder or a list file for each. */
   private void readParts(Path file, Map<String, Map<String, String>> keys) {
     for (String key : List.of("train", "test", "val")) {
       for (String value : keys.getOrDefault(key, Map.of()).values()) {
@@ -233,7 +233,10 @@ final class BoxFolders {
     return folders.relative(file).replace('\\', '/');
   }
 
-  /** For {@code a/b.jpg}: {@code a/b}, then {@code b}. */
+  /**
+   * The suffixes of a path without its extension. For {@code a/b.jpg}, they are {@code a/b} and
+   * {@code b}.
+   */
   private static List<String> ends(String path) {
     String plain = Notation.composed(path).replace('\\', '/').replaceFirst("\\.[^./]+$", "");
     return Stream.iterate(

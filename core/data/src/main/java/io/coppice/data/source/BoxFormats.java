@@ -42,10 +42,10 @@ import org.yaml.snakeyaml.nodes.SequenceNode;
 final class BoxFormats {
 
   /**
-   * A box as its file has it. A coordinate that is missing, or not a number, is NaN.
+   * One bounding-box annotation, not yet validated. A missing or non-numeric coordinate is NaN.
    *
-   * @param place for messages
-   * @param className empty if the file does not name its class
+   * @param place the annotation's location, for messages
+   * @param className the object's class; empty if the file does not name it
    * @param isCrowd whether it marks many objects at once
    */
   record Mark(
@@ -60,8 +60,8 @@ final class BoxFormats {
   /**
    * The labels of one photo.
    *
-   * @param photos what the photo may be called, best first
-   * @param width of the photo, in the unit of the boxes; NaN if the file does not say
+   * @param photos the photo's possible file names, likeliest first
+   * @param width the photo's width, in the unit of the boxes; NaN if the file does not say
    * @param areShares whether the boxes are fractions of the photo's sides, rather than pixels
    */
   record Sheet(
@@ -149,8 +149,8 @@ final class BoxFormats {
   /**
    * Reads YOLO's lines of class, centre and size. A polygon is replaced by its bounding box.
    *
-   * @param name of the file, relative to the data's folder
-   * @param classes by their number
+   * @param name the file's path, relative to the data's folder
+   * @param classes the class names, by class index
    * @param hasKeypoints whether further numbers follow a box
    */
   static Sheet yolo(Path file, String name, Map<String, String> classes, boolean hasKeypoints) {

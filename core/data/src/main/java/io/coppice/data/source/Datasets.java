@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
 
-/** Opens data sets. The files show the format, so most users need no options. */
+/** Opens data sets. It detects the format from the files, so most users need no options. */
 public final class Datasets {
 
   /** Without test data, this share is held out. */
@@ -124,7 +124,8 @@ public final class Datasets {
   /**
    * Reads a partner's training data.
    *
-   * @param agreed the schema stored when the owner consented, which replaces type inference
+   * @param agreed the schema stored when the data's owner consented to training, which replaces
+   *     type inference
    * @throws DataFormatException also if a table does not fit it
    */
   public static Dataset openAs(Path path, Optional<AgreedSchema> agreed) {
@@ -165,8 +166,8 @@ public final class Datasets {
    * Reads data for a trained model: an image, a folder of images, or what {@link #open} takes as
    * test data.
    *
-   * @param window rows of a table that the model takes at once; 0 if it takes no table
-   * @param trainedOn the owner's training data, whose options count if the new data have none
+   * @param window the number of table rows in one model input; 0 if the model takes no table
+   * @param trainedOn the path of the training data, whose options apply if the new data have none
    * @throws DataFormatException as {@link #open} does
    */
   public static Dataset openToPredict(Path path, int window, Optional<Path> trainedOn) {
@@ -206,7 +207,8 @@ public final class Datasets {
   /**
    * Reads training and test data of several sites, which may cover different periods.
    *
-   * @param sites as {@code Partitioner.sites}; each gives its own latest samples for tests
+   * @param sites groups the samples by site, as {@code Partitioner.sites} does, so that each site's
+   *     latest samples can be held out
    */
   public static Parts parts(
       Path path, Optional<String> label, Function<Dataset, Map<String, int[]>> sites) {
@@ -244,7 +246,7 @@ public final class Datasets {
     }
     Optional<String> column = TableSamples.of(train).flatMap(TableSamples::label);
     Dataset labelled = test.get().labelledBy(column, train.target());
-    // Competitions hide the labels behind one value, such as -1.
+    // Competitions hide their test labels behind one placeholder, such as -1.
     Set<String> names = labelled.classNames();
     boolean isForeign = train.target().isPresent() || !train.classNames().containsAll(names);
     boolean areHidden = names.size() == 1 && labelled.size() > 1 && isForeign;

@@ -88,7 +88,8 @@ final class Formats {
         try {
           images.consider(TableReader.read(List.of(file), optionsIn.apply(directory), true));
         } catch (DataFormatException e) {
-          // The images need no table, and a note names this one as left out.
+          // An unreadable metadata table is not fatal, because the images have their own labels. A
+          // note tells the user that it was skipped.
           boxes.ifPresent(folders -> folders.leaveOut(e.getMessage()));
         }
       }
@@ -127,7 +128,10 @@ final class Formats {
     return found.isEmpty() ? other(directory, children, images, optionsIn) : found.getFirst();
   }
 
-  /** What a directory without an obvious format may hold. */
+  /**
+   * The fallback for a directory without an obvious format. It tries images, then a single file
+   * that may be a table, and then a single subfolder.
+   */
   private static DataSource other(
       Path directory,
       List<Path> children,

@@ -60,10 +60,10 @@ final class ImageFolders {
           "(?i)^(mask|seg|gt)[-_ ]|[-_ .]?(masks?|seg|segmentation|annotation|label|gt)(_?\\d)?$");
 
   /**
-   * A folder.
+   * A scanned folder tree.
    *
-   * @param images directly in it
-   * @param folders those that hold images at any depth
+   * @param images the image files directly in this folder
+   * @param folders the subfolders that hold images at any depth
    * @param empty folders without images, and links to folders that were found before
    * @param others files that are not images
    */
@@ -71,8 +71,10 @@ final class ImageFolders {
       Path path, List<Path> images, List<Folder> folders, List<Path> empty, List<Path> others) {
 
     /**
-     * @param seen folders that were found before. Links can form loops, or multiply a few folders
-     *     without end
+     * Scans a folder recursively.
+     *
+     * @param seen the folders visited so far, which are skipped because symbolic links can form
+     *     loops
      * @param files collects all files except images and system files, also from folders without
      *     images
      */
@@ -120,7 +122,9 @@ final class ImageFolders {
       return Notation.composed(path.getFileName().toString()).strip().replaceAll("\\R", " ");
     }
 
-    /** Follows single folders downwards, but not into the folder of a class. */
+    /**
+     * Descends through folders that only wrap one other folder, and stops above the class folders.
+     */
     Folder inmost() {
       boolean isWrapper =
           images.isEmpty() && folders.size() == 1 && !folders.getFirst().folders.isEmpty();
@@ -244,8 +248,8 @@ final class ImageFolders {
   }
 
   /**
-   * All images at any depth, unless they are divided for training and tests. A folder may name
-   * their class.
+   * Reads all images at any depth for prediction, with their top folder as their class. Empty if
+   * there are none, or they are split into training and test folders.
    */
   Optional<Dataset> toPredict() {
     if (!haveImages() || inmost.folders.stream().anyMatch(Folder::isPart)) {
@@ -301,7 +305,7 @@ final class ImageFolders {
   /**
    * Reads images, with sites and people if a table names them.
    *
-   * @param labels what gives the classes, for a note
+   * @param labels the source of the labels as a note names it, such as "boxes"
    */
   Dataset decode(List<Images.Sample> samples, String labels, Notes notes) {
     for (ImageMetadata table : tables) {

@@ -20,7 +20,10 @@ final class Tally {
   private final Map<Kind, List<String>> places = new LinkedHashMap<>();
 
   /**
-   * @param sentence without a full stop; its {@code %s} becomes the number and the noun
+   * Records one fault at a location.
+   *
+   * @param sentence the warning without a full stop; its {@code %s} becomes a count with the noun,
+   *     such as "3 photos"
    */
   void add(String code, String sentence, String noun, String place) {
     places.computeIfAbsent(new Kind(code, sentence, noun), _ -> new ArrayList<>()).add(place);

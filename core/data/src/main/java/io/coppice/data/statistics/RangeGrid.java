@@ -16,12 +16,13 @@ import java.util.stream.IntStream;
  * known. It also estimates the distribution from the noisy counts.
  */
 /*
- * The range may be far too wide, and the values may have a long tail. So cells have equal widths,
- * but shrink geometrically towards 0. Most of them then hold nothing but noise. A scan statistic
- * finds the intervals with people, and a monotone fit of the cumulative counts smooths them.
- * A range from one site may also be too narrow, so ever wider cells may follow on both sides.
+ *  The declared range may be far too wide, and the values may have a long tail. So the otherwise
+ *  equal cells shrink geometrically near 0. Most cells then hold only noise. A scan statistic finds
+ *  the occupied intervals, and a monotone fit of the cumulative counts smooths them. A range taken
+ *  from one site may also be too narrow, so ever wider cells may follow on both sides.
  *
- * Partners repeat all this to check a definition, so no constant may change.
+ *  Do not change the constants: each site repeats this computation to verify a run's preprocessing,
+ *  and must get the same result.
  */
 final class RangeGrid {
 
@@ -66,7 +67,9 @@ final class RangeGrid {
   private final int last;
 
   /**
-   * @param scale turns a number of the range into the unit of the counted values; ascending
+   * Creates the cells for the range from {@code low} to {@code high}.
+   *
+   * @param scale an increasing function from the range's unit to that of the counted values
    * @param clips whether values outside the range count as its ends
    */
   RangeGrid(double low, double high, DoubleUnaryOperator scale, boolean clips) {
@@ -95,7 +98,7 @@ final class RangeGrid {
     DoubleStream.concat(inside, outside)
         .map(scale)
         .forEach(edge -> cells.put((float) edge + 0f, edge));
-    // Flags, zeros and limits are frequent, so each gets a cell without width.
+    // The values 0 and 1 and the range's ends are often frequent, so each gets its own cell.
     DoubleStream.of(low, high, 0, 1)
         .filter(edge -> edge >= low && edge <= high)
         .map(scale)
@@ -142,7 +145,8 @@ final class RangeGrid {
    * Estimates how many people have each value, from the noisy counts and the noise's standard
    * deviation.
    *
-   * @param atLeast so many people are placed, even if their cells hardly stand out from the noise
+   * @param atLeast the number of people to account for, even if that takes cells that hardly stand
+   *     out from the noise
    */
   SortedMap<Double, Long> values(double[] counts, double spread, double atLeast) {
     SortedMap<Double, Long> values = new TreeMap<>();
@@ -220,8 +224,8 @@ final class RangeGrid {
   }
 
   /**
-   * The people below each edge: the mean of the upper and the lower monotone hull of the noisy
-   * sums.
+   * Estimates the cumulative count at each edge. Noisy sums can decrease, so it averages their
+   * running maximum from the left and their running minimum from the right.
    */
   private double[] cumulative(double[] counts, BitSet occupied) {
     double[] upper = new double[length() + 1];

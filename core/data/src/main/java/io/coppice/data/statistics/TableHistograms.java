@@ -63,14 +63,18 @@ public final class TableHistograms {
   /** Replaces {@link #MAX_SKIPPED} if a listed class seems to be empty. */
   private static final double MAX_SKIPPED_BESIDE_EMPTY = 0.01;
 
-  /** Marks a missing number, because inputs are never NaN. */
+  /** The placeholder for a missing number, because preprocessing never outputs NaN. */
   private static final float MISSING = Float.MAX_VALUE;
 
   /**
-   * @param people an estimate, at least 1
-   * @param rows an estimate; for a training with differential privacy, the same as {@code people}
-   * @param noise the noise level: the square root of the number of keepers, divided by the Gaussian
-   *     privacy parameter mu of statistics and training together
+   * The preprocessing and the estimates that follow from the summed histograms.
+   *
+   * @param people the estimated number of people, at least 1
+   * @param rows the estimated number of rows; equal to {@code people} if training uses differential
+   *     privacy
+   * @param noise the noise level: the square root of the number of keepers (the parties that each
+   *     add noise to the secure sum), divided by the Gaussian privacy parameter mu of statistics
+   *     and training together
    * @param contradictions why a training with these classes and ranges would waste its privacy
    *     budget
    */
@@ -94,6 +98,8 @@ public final class TableHistograms {
   private final boolean trainsWithNoise;
 
   /**
+   * Lays out the histograms for a schema.
+   *
    * @param asked the schema. A numeric column's range determines its cells; categories and classes
    *     are kept as listed
    * @param trainsWithNoise whether the training has differential privacy. Otherwise its steps
@@ -157,9 +163,9 @@ public final class TableHistograms {
   }
 
   /**
-   * Prepares a table for {@link #ofPerson}. If the training has differential privacy, no value
-   * makes this fail. Otherwise a frequent class that the schema lacks does, as it would in
-   * training.
+   * Prepares a table for {@link #ofPerson}. If training uses differential privacy, no cell value
+   * can make this fail. Otherwise it fails, as training would, if the schema lacks a frequent
+   * class.
    *
    * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or for windows before a
    *     training with differential privacy
@@ -230,7 +236,7 @@ public final class TableHistograms {
    * verify it.
    *
    * @param deviation the standard deviation of the noise in each value of the sum
-   * @param noise as in the result
+   * @param noise the noise level, as defined for {@link Result#noise}
    */
   public Result read(long[] total, double deviation, double noise) {
     double[] signed =
@@ -410,8 +416,8 @@ public final class TableHistograms {
   }
 
   /**
-   * A grid for one input, from position {@code first} of the sum on. One more cell counts missing
-   * values.
+   * One input's histogram, which starts at index {@code first} of the summed vector. An extra cell
+   * counts missing values.
    */
   private record Cells(int input, int first, RangeGrid grid) {
     int length() {

@@ -14,15 +14,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The file formats and column types that were inferred when a table's owner consented. Later
- * exports reuse them, because one new row could otherwise flip an inference, and so change the
- * inputs of all rows. The owner's {@value TableOptions#FILE} overrides them. Partners store the
- * schema as JSON.
+ * The file formats and column types that were inferred when a table's owner consented to training.
+ * Later versions of the table ("exports") reuse them, because one new row could otherwise flip an
+ * inference, and so change the inputs of all rows. The owner's {@value TableOptions#FILE} overrides
+ * them. Partners store the schema as JSON.
  *
- * @param formats by the name of the file
- * @param columns by their title
+ * @param formats the detected format of each file, by file name
+ * @param columns what was inferred about each column, by its name in the file ("title")
  * @param person the title of the column that identifies people
- * @param rows the number of rows in the last good export
+ * @param rows the number of rows in the last accepted export
  */
 public record AgreedSchema(
     Map<String, FileFormat> formats,
@@ -30,10 +30,13 @@ public record AgreedSchema(
     Optional<String> person,
     int rows) {
 
-  /** The file in a partner's directory. */
+  /** The name of the file that stores this schema in a partner's directory. */
   public static final String FILE = "agreed-schema.json";
 
-  /** An export is refused if damage costs a larger share of its rows, or of a column's numbers. */
+  /**
+   * An export is refused if more than this share of its rows, or of a column's numbers, has become
+   * unreadable.
+   */
   private static final double MAX_LOST = 0.1;
 
   /**
@@ -42,7 +45,7 @@ public record AgreedSchema(
    * @param options the owner's options that the inference depends on
    * @param unique whether no value occurred twice
    * @param added whether the column came after the owner's consent
-   * @param numbers cells with a number, in the last good export
+   * @param numbers the count of numeric cells in the last accepted export
    */
   record Guess(
       String options,
@@ -111,7 +114,10 @@ public record AgreedSchema(
     return own == null ? formats.values().stream().distinct().toList() : List.of(own);
   }
 
-  /** Refuses a bad export. Further rows alone never cause that, however many of them are broken. */
+  /**
+   * Refuses an export in which too many rows or numbers have become unreadable. Appending rows
+   * never causes a refusal, even if they are all malformed.
+   */
   void check(Table table) {
     Notes notes = table.notes();
     List<String> broken = table.brokenRows();

@@ -34,7 +34,7 @@ public final class CellMarks {
   /**
    * Adds a cell.
    *
-   * @param text not empty
+   * @param text the cell's text, which must not be empty
    */
   public void add(String text, long line) {
     cells++;

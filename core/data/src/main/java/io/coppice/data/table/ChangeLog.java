@@ -65,7 +65,7 @@ public final class ChangeLog {
   /** What Debezium adds when it flattens an event, such as {@code __source_ts_ms}. */
   private static final Predicate<String> ADDED = oneOf("__[a-z].*");
 
-  /** The fields in which an envelope holds the row. */
+  /** Matches the fields in which a change event nests the row's old or new values. */
   private static final Predicate<String> IMAGE =
       oneOf("(.*\\.)?(before|after|data|columnvalues|newimage)(\\..*)?");
 
@@ -78,8 +78,8 @@ public final class ChangeLog {
   }
 
   /**
-   * Checks training or test data. Ignored columns count, because ignoring them only hides the
-   * fault.
+   * Checks that a table is not a change log. It also inspects ignored columns, because ignoring the
+   * operation column would not remove the outdated rows.
    *
    * @throws DataFormatException if the table is a change log
    */
@@ -170,14 +170,17 @@ public final class ChangeLog {
   }
 
   /**
-   * Turns a record into a row, for training and for predictions. Of a change event from Debezium,
-   * it takes the new row. The key's fields become columns, too, because the value may lack them.
+   * Turns a Kafka record into a row, for training and for predictions. From a Debezium change
+   * event, it takes the row's new values. The key's fields become columns, too, because the value
+   * may lack them.
    *
-   * @param fields of the record's value
-   * @param key the fields of its key. One that differs from the value's is called {@code
-   *     kafka_key.TITLE}
-   * @param isRead whether a model reads a field under this title, which then marks no deletion
-   * @throws DataFormatException with a phrase about the record, if it deletes its row
+   * @param fields the fields of the record's value
+   * @param key the fields of the record's key. One that conflicts with the value's is renamed
+   *     {@code kafka_key.NAME}
+   * @param isRead tests whether the model uses a field as a feature; such a field is not a deletion
+   *     marker
+   * @throws DataFormatException if the record deletes its row; the caller must prefix the message
+   *     with the record's name
    */
   public static Map<String, Object> row(
       Map<String, Object> fields, Map<String, Object> key, Predicate<String> isRead) {

@@ -19,7 +19,9 @@ final class Codes {
           "((main|primary|secondary|principal|admission|discharge) )?(diag(nos[ei]s?)?|procedure)( ?(\\d+|code|id))*"
               + "|(.* )?(type|kind|category|status|disposition|reason|method|mode|error|fault|(admission|referral) source) (id|code|cd)");
 
-  /** A letter in front, as in {@code I21.4} or {@code V14}. */
+  /**
+   * Matches codes that start with a letter, such as the diagnoses {@code I21.4} and {@code V14}.
+   */
   private static final Pattern LETTERED = Pattern.compile("[A-Z]\\d[\\dA-Z.]{1,6}");
 
   private static final Pattern SHORT = Pattern.compile("(?=.*\\d)\\w[\\w.-]{0,17}");

@@ -96,6 +96,8 @@ public final class Column {
   private Set<Float> codes;
 
   /**
+   * Creates an empty column.
+   *
    * @param keepsWords whether to keep the text of every number, because it may name a file or a
    *     person
    */
@@ -106,8 +108,8 @@ public final class Column {
   }
 
   /**
-   * Applies the owner's options, and the column type stored at consent. Call it before the first
-   * cell.
+   * Applies the options of the data's owner, and the column type from the {@link AgreedSchema}.
+   * Call it before adding the first cell.
    */
   void follow(TableOptions options) {
     declared = options.schema().column(title);
@@ -211,7 +213,7 @@ public final class Column {
     return original;
   }
 
-  /** A copy with other words, and the same role. */
+  /** Returns a copy with each cell's text mapped, and with the same {@link ColumnRole}. */
   Column translated(UnaryOperator<String> mapping) {
     List<String> mapped = dictionary.stream().map(mapping).toList();
     return withWords(row -> mapped.get(word(row)));
@@ -262,8 +264,8 @@ public final class Column {
   /**
    * Adds a cell.
    *
-   * @param text without blanks around it; empty for a missing value
-   * @param number NaN if the text is not a number
+   * @param text the cell's trimmed text; empty for a missing value
+   * @param number the cell's numeric value; NaN if the text is not a number
    */
   void add(String text, float number) {
     if (size == numbers.length) {
@@ -305,8 +307,8 @@ public final class Column {
       if (!isMeasurement()) {
         keepsWords = true;
       } else if (agreed.isPresent()) {
-        // Further numbers share one entry. Dropping the dictionary would let one row change all
-        // others.
+        // Further numbers share one dictionary entry. Dropping the dictionary instead would let one
+        // new row change how all others are read.
         return newWord(FURTHER_NUMBERS, Float.NaN);
       } else {
         forgetWords();
@@ -327,7 +329,7 @@ public final class Column {
         && (agreed.isPresent() || (looksNumeric() && range.getMin() < ColumnRole.LONG));
   }
 
-  /** Makes room for so many cells in all. */
+  /** Reserves capacity for this total number of cells. */
   void reserve(int cells) {
     if (cells > numbers.length) {
       numbers = Arrays.copyOf(numbers, cells);
@@ -335,7 +337,7 @@ public final class Column {
     }
   }
 
-  /** Frees what only further cells would need. */
+  /** Frees the memory that is needed only while cells are added. */
   void finish() {
     ids = Map.of();
   }
@@ -422,7 +424,10 @@ public final class Column {
         && !MissingValues.isNoNumber(text(row));
   }
 
-  /** Whether most of these rows have a value. Otherwise a single cell may have decided the role. */
+  /**
+   * Whether most of these rows have a value. If not, the inferred role is unreliable, because it
+   * may rest on a single cell.
+   */
   public boolean isMostlyFilled(int[] rows) {
     if (agreed.isPresent()) {
       return agreed.get().mostlyFilled();
@@ -446,7 +451,7 @@ public final class Column {
     return words[row];
   }
 
-  /** Whether the window that ends with this row has different words. */
+  /** Whether the cells differ within the {@code window} rows that end at row {@code last}. */
   boolean varies(int last, int window) {
     return IntStream.range(last + 1 - window, last).anyMatch(row -> word(row) != word(last));
   }
@@ -456,7 +461,7 @@ public final class Column {
     return dictionary.get(word(row));
   }
 
-  /** Equal for equal cells, however a file writes their number. */
+  /** Hashes a cell. Equal numbers get the same hash, however the file formats them. */
   public long hash(int row) {
     boolean isWord = Float.isNaN(numbers[row]) && hasWords();
     return isWord ? SplitMix64.seed(text(row)) : Float.floatToIntBits(numbers[row] + 0f);
@@ -529,7 +534,7 @@ public final class Column {
         .collect(Collectors.toMap(dictionary::get, word -> counts[word]));
   }
 
-  /** How many cells have a word of some kind. */
+  /** Counts the cells whose text passes a test. */
   public int count(Predicate<String> kind) {
     int[] counts = countsByWord();
     return IntStream.range(1, counts.length)
@@ -603,7 +608,7 @@ public final class Column {
     return role;
   }
 
-  /** Overrides the guess. */
+  /** Overrides the inferred role. */
   void setRole(ColumnRole given) {
     role = given;
   }

@@ -7,7 +7,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * What a column is for, guessed from its title and its cells. Only {@link #VALUES} are features.
+ * What a column is for, guessed from its name in the file ("title") and its cells. Only
+ * {@link #VALUES} are features.
  */
 public enum ColumnRole {
   VALUES(""),
@@ -136,7 +137,10 @@ public enum ColumnRole {
     return isLikelyName(column) || title(column).matches(UNIQUE);
   }
 
-  /** Whether the title alone suggests an identifier. That of "uric acid" does not. */
+  /**
+   * Whether the title alone suggests an identifier. Merely ending in "id", like "uric acid", is not
+   * enough.
+   */
   static boolean isLikelyName(String column) {
     return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED));
   }
@@ -207,7 +211,7 @@ public enum ColumnRole {
         && !Codes.areNamedBy(title);
   }
 
-  /** Whether a cell says yes or no in letters. */
+  /** Whether a cell is a boolean in letters, such as "yes" or "no", and not 0 or 1. */
   static boolean isAnswer(String cell) {
     return cell.matches(FLAG) && Character.isLetter(cell.charAt(0));
   }

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
  *
  * @param range the lowest and the highest number, in the column's unit; empty if it is unknown
  * @param values the categories; empty if they are unknown
- * @param gaps cells that mean a missing value in this column
- * @param unit of its numbers; empty if it is unknown
+ * @param gaps the codes that mean a missing value in this column
+ * @param unit the unit of measurement; empty if it is unknown
  */
 public record ColumnSchema(
     Kind kind, List<Double> range, List<String> values, List<String> gaps, String unit) {

@@ -24,9 +24,9 @@ import java.util.stream.Stream;
 public final class DateParts {
 
   /**
-   * One part, by the words in its title, and the numbers that it can have.
+   * A component of a date, such as the month, with its usual column names and its valid range.
    *
-   * @param within the unit of the part before it
+   * @param within the unit of the next coarser component, such as years for the month
    */
   private record Part(String words, int least, int most, TemporalUnit unit, TemporalUnit within) {
 
@@ -105,7 +105,7 @@ public final class DateParts {
     return dates;
   }
 
-  /** -1 for a cell that has neither a whole number nor the name of a month. */
+  /** Parses a whole number or a month's name; returns -1 for any other cell. */
   private static int number(String cell) {
     return cell.matches("\\d{1,4}") ? Integer.parseInt(cell) : Dates.month(cell);
   }

@@ -21,12 +21,14 @@ public enum ExpectedKind {
     this.text = text;
   }
 
-  /** The kind in the words of the consent form. */
+  /** The text for this kind on the form where the owner consents to training. */
   public String text() {
     return text;
   }
 
-  /** The agreed or declared kind, or else a guess from these rows. */
+  /**
+   * The kind from the {@link AgreedSchema} or the declared schema, or else a guess from these rows.
+   */
   public static ExpectedKind of(Column column, int[] rows) {
     if (column.agreed().isPresent()) {
       return column.agreed().get().kind();

@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The detected format of a table's file. Later exports reuse it, so that no new row can change how
- * other rows are parsed.
+ * The detected format of a table's file. Later versions of the file ("exports") reuse it, so that
+ * no new row can change how other rows are parsed.
  *
- * @param encoding empty unless the file is text, like the separator
- * @param headerAt lines above the header; -1 without one
- * @param dataAt lines above the first row
- * @param units one for each title
+ * @param encoding the character set; empty unless the file is text
+ * @param headerAt the number of lines above the header; -1 without a header
+ * @param dataAt the number of lines above the first data row
+ * @param units the unit that follows each column's numbers, such as "cm"
  * @param quirks irregularities that the file had. Any other one in a later export is reported
  */
 public record FileFormat(
@@ -68,7 +68,10 @@ public record FileFormat(
     return headerAt >= 0;
   }
 
-  /** False if the owner has corrected one of these guesses since. */
+  /**
+   * Whether the owner's options agree with the detected decimal mark, header, separator and
+   * encoding.
+   */
   public boolean agreesWith(TableOptions options) {
     return options.notation().orElse(notation) == notation
         && options.header().orElse(hasHeader()) == hasHeader()

@@ -15,11 +15,11 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The label column of a table: the one that the user names, or that the test data lack, or with a
- * usual name, or the only one with few values.
+ * The label column of a table. Unless the user names it, it is inferred: a column that the test
+ * data lack, one with a usual name, or the only one with few values.
  *
- * @param column empty if none was found
- * @param remark why it is this column, and which others could be meant; a question if there is none
+ * @param column the label column; empty if none was found
+ * @param remark a note that explains the choice, or asks the user to choose if no column was found
  */
 public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) {
 
@@ -45,7 +45,7 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
   /**
    * Finds the column.
    *
-   * @param name of the column in the run; a name in data.yaml takes precedence
+   * @param name the label column that the run asks for; a name in data.yaml takes precedence
    */
   public static LabelColumn of(Table table, Optional<String> name) {
     Optional<String> wanted = title(table, name);
@@ -90,7 +90,7 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
               ? Optional.empty()
               : Optional.of(
                   Diagnostic.warningOrInfo(
-                      usual.get().name().equalsIgnoreCase("class"), // often a feature
+                      usual.get().name().equalsIgnoreCase("class"), // "class" is often a feature
                       "ambiguous-label",
                       "The label is '%s', because of its name. Other columns with few values: %s. To predict"
                           + " another one, add --label %s",
@@ -120,7 +120,10 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
         quoted(likely));
   }
 
-  /** As {@link #of}, but by titles alone: no cell can change the result. */
+  /**
+   * Finds the label like {@link #of}, but by column names alone, so that no cell can change the
+   * result.
+   */
   public static Optional<Column> byTitle(Table table, Optional<String> name) {
     return title(table, name).map(List::of).orElse(DEFAULT_NAMES).stream()
         .flatMap(title -> table.find(title).stream())
@@ -282,7 +285,7 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
     if (isNumber || !column.hasWords()) {
       return Float.isNaN(number) ? "" : String.valueOf(number);
     }
-    // In a later export, one overlong class name must not make all rows unusable.
+    // In a later version of the table, one overlong class name must not make all rows unusable.
     return column.agreed().isPresent() && column.text(row).length() > DataSpec.MAX_NAME_CHARS
         ? ""
         : column.text(row);

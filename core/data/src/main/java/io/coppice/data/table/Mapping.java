@@ -31,8 +31,8 @@ import org.yaml.snakeyaml.nodes.SequenceNode;
  * TableOptions#FILE}.
  */
 /*
- * The mapping is applied after a table is read. So the file's own titles and cells decide what is
- * hidden, which column identifies people, and who is one person.
+ *  The mapping is applied after a table is read. So the original column names ("titles") and cells
+ *  decide which columns are ignored, and which rows belong to one person.
  */
 public final class Mapping {
 
@@ -297,7 +297,7 @@ public final class Mapping {
         column.dictionary().stream().skip(1).sorted(Labels.BY_NUMBER_OR_NAME).toList();
     Vocabulary present = new Vocabulary(found);
     List<String> unused = pairs.keySet().stream().filter(word -> !present.contains(word)).toList();
-    // No failure: next month's export may lack a rare word.
+    // Only warn, because a later version of the table may lack a rare category.
     table
         .notes()
         .warnIf(

@@ -46,7 +46,10 @@ public final class NamedPeople extends SampleGroups {
 
   private final Optional<Column> person;
 
-  /** Columns such as "patient" that were still empty when the owner agreed. */
+  /**
+   * Columns such as "patient" that were nearly empty when the data's owner consented to training,
+   * and so were not recognised as identifiers.
+   */
   private final List<Column> lateNames = new ArrayList<>();
 
   /**
@@ -55,7 +58,7 @@ public final class NamedPeople extends SampleGroups {
    */
   private final Map<Column, Map<String, Integer>> laterRepeats = new LinkedHashMap<>();
 
-  @SuppressWarnings("ArrayRecordComponent") // never compared
+  @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
   private record Subjects(long[] hashes, BitSet named) {}
 
   /** Computed lazily. */
@@ -65,6 +68,8 @@ public final class NamedPeople extends SampleGroups {
   private boolean areMostlyNamed;
 
   /**
+   * Creates the grouping from the identifier columns.
+   *
    * @param rows the last row of each sample in its table
    * @param content a hash of each sample's values
    * @param names the identifier columns, likeliest first
@@ -342,7 +347,7 @@ public final class NamedPeople extends SampleGroups {
                         && column.different() > RareValueSuppression.MIN_COUNTED)
             .toList();
     long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
-    return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
+    return slow > 1 && 2 * slow > measured.size(); // a single one may be the sort key
   }
 
   /**

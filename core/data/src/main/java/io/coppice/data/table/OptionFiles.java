@@ -18,7 +18,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Finds the files that an owner has meant as {@value TableOptions#FILE}, whatever their name. */
+/**
+ * Finds a table's options file, {@value TableOptions#FILE}, and files that seem to be misnamed
+ * versions of it.
+ */
 public final class OptionFiles {
 
   /** Variants of the YAML extension, including the hidden {@code .txt} that Windows editors add. */
@@ -53,14 +56,19 @@ public final class OptionFiles {
 
   private OptionFiles() {}
 
-  /** The text of all options for the data at a path, so that a reader notices a change. */
+  /**
+   * The contents of all options files for the data at a path. Callers compare them to detect edits.
+   */
   public static List<String> contents(Path data) {
     return Files.isDirectory(data)
         ? contents(data, MAX_DEPTH)
         : contents(data.toAbsolutePath().getParent(), 0);
   }
 
-  /** Without options of its own, a directory may have its table in a folder further down. */
+  /**
+   * Collects the options files down to {@code depth} levels, because the table may be in a
+   * subfolder.
+   */
   private static List<String> contents(Path directory, int depth) {
     Path right = directory.resolve(TableOptions.FILE);
     File[] folders =
@@ -71,7 +79,7 @@ public final class OptionFiles {
         Stream.of(Objects.requireNonNullElse(folders, new File[0]))
             .sorted()
             .flatMap(folder -> contents(folder.toPath(), depth - 1).stream())
-            .filter(text -> !text.isEmpty()) // a new folder changes no option
+            .filter(text -> !text.isEmpty()) // so a folder without options is no change
             .distinct();
     Stream<Path> own = Stream.concat(Stream.of(right), misnamed(directory).stream());
     return Stream.concat(own.map(OptionFiles::text), inner).toList();
@@ -110,10 +118,10 @@ public final class OptionFiles {
     }
     String stem = ENDING.matcher(file.getFileName().toString()).replaceFirst("");
     Set<String> keys = keys(file);
-    if (keys.contains("names")) { // YOLO's file
+    if (keys.contains("names")) { // YOLO's settings are also called data.yaml
       return false;
     }
-    if (Collections.disjoint(keys, KEYS)) { // its keys may be misspelt, too
+    if (Collections.disjoint(keys, KEYS)) { // no known key, but they may be misspelt
       return stem.equalsIgnoreCase("data")
           && Collections.disjoint(keys, KEYS_OF_RUNS)
           && text(file).lines().anyMatch(line -> !line.isBlank() && !line.startsWith("#"));

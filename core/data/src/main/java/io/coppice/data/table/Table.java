@@ -29,14 +29,16 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Rows from files with the same columns. All cells are kept: the run says which ones it needs. Each
- * row may have an image.
+ * The rows of one or more files with the same columns. All columns are kept, because each training
+ * run chooses its own. A column's "title" is its name in the file, before any renaming. Each row
+ * may have an image.
  */
 /*
- * A table on its way to a network: Datasets finds the files, TableReader fills a Table, and
- * TableSamples adds the classes. Dataset.preprocess asks for TableInputs, the numbers that a run
- * wants. TableReview suggests what a run should do with each column. ColumnRole tells identifiers
- * from features, and NamedPeople keeps the rows of one person together.
+ *  How a table becomes network inputs: Datasets finds the files, TableReader fills a Table, and
+ *  TableSamples adds the labels. Dataset.preprocess then encodes the rows with TableInputs.
+ *
+ *  TableReview suggests the preprocessing of each column. ColumnRole tells identifiers from
+ *  features, and NamedPeople keeps the rows of one person together.
  */
 public final class Table {
 
@@ -94,7 +96,7 @@ public final class Table {
   /** Each row's image; null for one that was not found. Empty for a table without images. */
   private final List<ImageFile> images = new ArrayList<>();
 
-  /** Columns that the files mark as classes. */
+  /** The columns that the files' metadata declare to be class labels. */
   private final Set<String> marked = new HashSet<>();
 
   /** The titles of the columns that name images. */
@@ -146,7 +148,7 @@ public final class Table {
     return formats;
   }
 
-  /** Location and fault of each row that does not fit the format stored at consent. */
+  /** The location and fault of each row that does not fit the {@link AgreedSchema}. */
   public List<String> brokenRows() {
     return brokenRows;
   }
@@ -155,7 +157,10 @@ public final class Table {
     return images;
   }
 
-  /** The column that the files mark as the only one with classes. */
+  /**
+   * The column that the files' metadata declare to be the class label; empty unless there is
+   * exactly one.
+   */
   Optional<String> marked() {
     return marked.size() == 1 ? marked.stream().findFirst() : Optional.empty();
   }
@@ -201,7 +206,10 @@ public final class Table {
     return find(name).get();
   }
 
-  /** The word that a column has in the sample that ends with this row. */
+  /**
+   * A column's text in the sample that ends at row {@code last}. It must be the same in all rows of
+   * that sample.
+   */
   String cell(int last, String name) {
     Column column = column(name);
     if (!column.hasWords()) {
@@ -347,7 +355,7 @@ public final class Table {
    * Leaves out the next row if a column marks it as deleted. The caller then adds none of its
    * cells.
    *
-   * @param cells by their position
+   * @param cells gives the row's cell at each column position
    */
   public boolean skipsDeleted(IntFunction<?> cells) {
     for (int marker : markers) {
@@ -388,7 +396,7 @@ public final class Table {
   /**
    * The columns that identify people or things, likeliest first. Ignored ones count, too.
    *
-   * @param label is never returned, even if its classes are people
+   * @param label the label column, which is never returned, even if its classes are people
    */
   public List<Column> names(LabelColumn label) {
     Stream<String> files =
@@ -409,10 +417,10 @@ public final class Table {
   }
 
   /**
-   * The column that identifies people: the one stored at consent, or else the best of these {@link
-   * #names}.
+   * The column that identifies people: the one in the {@link AgreedSchema}, or else the best of
+   * these {@link #names}.
    *
-   * @throws DataFormatException if the export lacks the agreed one
+   * @throws DataFormatException if the table lacks the column in that schema
    */
   Optional<Column> person(List<Column> names) {
     Optional<AgreedSchema> agreed =
@@ -466,7 +474,7 @@ public final class Table {
     }
   }
 
-  /** Adds a row whose cells have types. */
+  /** Adds a row of typed values, such as numbers and booleans. */
   public void addRow(long line, IntFunction<?> cells) {
     for (int c = 0; c < targets.size(); c++) {
       add(c, cells.apply(c));
@@ -490,7 +498,7 @@ public final class Table {
   /**
    * Adds a cell of text.
    *
-   * @param number what the text means; NaN if it is not a number
+   * @param number the cell's numeric value; NaN if the text is not a number
    */
   public void add(int position, String text, float number) {
     Column target = targets.get(position);
@@ -508,7 +516,7 @@ public final class Table {
    * @param line its number in the file
    */
   public void endRow(long line) {
-    if (rows % CHECKED_ROWS == 0) { // texts take further memory
+    if (rows % CHECKED_ROWS == 0) { // check repeatedly, because text cells keep allocating
       checkMemory(rows, 0);
     }
     lines[rows++] = line;
@@ -537,7 +545,7 @@ public final class Table {
     }
   }
 
-  /** Counts a line without data. */
+  /** Records that the next row of the file is skipped. */
   public void leaveOut() {
     leftOut.set(position++);
   }
@@ -669,8 +677,8 @@ public final class Table {
   }
 
   /**
-   * Whether an earlier export had this title, and no new one resembles it. A dropped column must
-   * not stop all runs.
+   * Whether a column was removed since an earlier version of the table, and not just misspelt. That
+   * is tolerated, because some runs may not need the column.
    */
   private boolean isDropped(String title) {
     List<String> unknown =

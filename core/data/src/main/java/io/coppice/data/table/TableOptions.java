@@ -37,29 +37,32 @@ import org.yaml.snakeyaml.nodes.SequenceNode;
 import org.yaml.snakeyaml.reader.UnicodeReader;
 
 /**
- * Options for tables, from {@value #FILE} beside them. So agents, demo and checks all use the same
- * ones. Most are for files whose layout Coppice does not find out by itself.
+ * The options for reading a table, which its owner writes in {@value #FILE} beside it. Most are
+ * needed only where automatic detection fails.
  *
  * @param label name of the column with the classes
- * @param predict "classes" or "number"; empty if the label decides
+ * @param predict "classes" for classification, or "number" for regression; empty to infer it from
+ *     the label
  * @param ignore columns to leave out
  * @param together a column that identifies people or things, whose rows stay together
  * @param identifier a column that identifies each person in the same way in all exports, so that
  *     the privacy budget can count per person. It also keeps rows together
- * @param people "none" if the rows describe no people, so that each sample counts for the minimum
- *     sizes of a run without differential privacy
+ * @param people "none" if the rows describe no people. Without differential privacy, each sample
+ *     then counts towards the required minimum of people
  * @param keep columns that are features, although they look like identifiers, dates or row numbers
- * @param window rows of a time series that make one sample; 1 if every row is one
- * @param stride rows from one window to the next
- * @param gaps cells that mean a missing value
+ * @param window the number of time-series rows in one sample; 1 for an ordinary table
+ * @param stride the number of rows from one window's start to the next
+ * @param gaps the codes that mean a missing value
  * @param ranges thresholds that bin a numeric label into classes; in ascending order
- * @param encoding of text files
- * @param separator between cells
+ * @param encoding the character set of text files
+ * @param separator the delimiter between cells
  * @param decimal the decimal mark
  * @param header whether the first line names the columns
- * @param mapping from the keys that translate names
+ * @param mapping the translation of column names, categories and classes into those that all sites
+ *     share
  * @param schema what the owner states about single columns
- * @param agreed what was inferred when the owner consented; not a key of the file
+ * @param agreed the formats and types that were inferred when the owner consented to training; not
+ *     a key of the file
  */
 public record TableOptions(
     Optional<String> label,
@@ -224,7 +227,7 @@ public record TableOptions(
       Object content = document == null ? null : asText(document);
       ObjectNode entries =
           MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
-      if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's file
+      if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's data.yaml
         entries.retain("together", "identifier", "keep", "ignore");
       }
       label.ifPresent(name -> entries.put("label", name));
@@ -324,8 +327,8 @@ public record TableOptions(
    * The options for the rows to predict in a directory. The model chooses the columns, and each row
    * ends a window.
    *
-   * @param trainedOn file or directory whose options say what cells mean, unless the new rows have
-   *     their own. Its mapping always counts, and theirs adds to it
+   * @param trainedOn the path of the training data. Their options for interpreting cells apply
+   *     unless the new rows have their own. The mappings of both are combined
    * @throws DataFormatException if a file is malformed
    */
   public static TableOptions toPredict(Path directory, int window, Optional<Path> trainedOn) {
@@ -366,7 +369,7 @@ public record TableOptions(
   }
 
   private static String problem(JsonMappingException wrong) {
-    if (wrong.getPath().isEmpty()) { // from the constructor
+    if (wrong.getPath().isEmpty()) { // the constructor's validation failed
       return wrong.getCause().getMessage();
     }
     String key = wrong.getPath().getFirst().getFieldName();

@@ -132,7 +132,7 @@ public abstract class TableSamples implements Samples {
   /**
    * The label column of a run with secure aggregation. It also checks the run's features.
    *
-   * @param rows one of each person
+   * @param rows one row of each person
    * @throws DataFormatException if the run reads a column that identifies people, or one twice, or
    *     leaves the label to a guess
    */
@@ -146,7 +146,7 @@ public abstract class TableSamples implements Samples {
                         table.file(), spec.label().orElse("label"), TableOptions.FILE));
     List<Column> read = new ArrayList<>();
     spec.columns().forEach(feature -> table.find(feature.name()).ifPresent(read::add));
-    if (table.options().label().isEmpty()) { // otherwise the owner has chosen it
+    if (table.options().label().isEmpty()) { // a label that the owner chose needs no check
       read.add(label);
     }
     Set<Column> seen = new HashSet<>();
@@ -174,7 +174,7 @@ public abstract class TableSamples implements Samples {
         .toList();
   }
 
-  /** The titles of the columns that describe a row, without its label. */
+  /** The original names ("titles") of the columns that describe a row, without its label. */
   public List<String> featureTitles() {
     Optional<String> label = classes.column().map(Column::title);
     return values().stream()
@@ -211,8 +211,10 @@ public abstract class TableSamples implements Samples {
   /**
    * A hash of each sample that does not depend on how columns are renamed.
    *
-   * @param titles from {@link #titles}, also of an earlier export
-   * @param isMapped whether mapped words count, or those of the files
+   * @param titles the columns to hash, from {@link #titles} of this or an earlier version of the
+   *     table
+   * @param isMapped whether to hash the cells after the owner's {@link Mapping}, or as the files
+   *     have them
    * @throws DataFormatException if a column is missing
    */
   public IntToLongFunction hashes(List<String> titles, boolean isMapped) {

@@ -16,11 +16,11 @@ import java.util.stream.Stream;
 /**
  * The column that says when each row was recorded.
  *
- * @param times of each row. A row without one has that of the row above
+ * @param times the time of each row. A missing time is filled from the row above
  * @param isAbsolute false for times of day and counters, which may start again
- * @param missing rows without a readable time
+ * @param missing the number of rows without a readable time
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 public record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing) {
 
   /** A column with fewer distinct times, such as the day of an export, cannot order the rows. */
@@ -129,7 +129,9 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
     return steps().map(Math::signum).average().orElse(0);
   }
 
-  /** The share of the steps that go in the usual direction. */
+  /**
+   * How nearly sorted the times are, in either direction: from 0.5 for shuffled to 1 for sorted.
+   */
   private double order() {
     return (1 + Math.abs(direction())) / 2;
   }

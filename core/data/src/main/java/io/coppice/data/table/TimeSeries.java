@@ -12,8 +12,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Finds the rows that may share a window: those of one file and one person or machine, from early
- * to late.
+ * Splits a table into time series, from which sliding windows are cut. A series is the rows of one
+ * person or machine in one file, in chronological order.
  */
 final class TimeSeries {
 
@@ -32,7 +32,10 @@ final class TimeSeries {
     this.series = files;
   }
 
-  /** The rows of each series, file by file. What it did goes to the table's notes. */
+  /**
+   * Returns the rows of each series, file by file. It reports any splitting and sorting in the
+   * table's notes.
+   */
   static List<List<Integer>> in(Table table, List<List<Integer>> files) {
     return new TimeSeries(table, files).find();
   }
@@ -40,7 +43,7 @@ final class TimeSeries {
   private List<List<Integer>> find() {
     LabelColumn label = LabelColumn.of(table, Optional.empty());
     List<Column> names = table.names(label);
-    // People first. Otherwise one person's rows would shift the windows of all others.
+    // Split by person first. Otherwise one person's rows would shift the windows of all others.
     Stream.concat(table.person(names).stream(), names.reversed().stream())
         .filter(column -> column.role() == ColumnRole.TOGETHER || areLong(by(column)))
         .findFirst()
@@ -92,7 +95,8 @@ final class TimeSeries {
    * must identify machines, whatever its title.
    */
   private void separateSimultaneous(TimeColumn time, List<Column> names, LabelColumn label) {
-    // Counts series, so that one person with many rows does not change the windows of others.
+    // Count series instead of rows, so that one person with many rows cannot change the windows of
+    // others.
     if (2 * series.stream().filter(rows -> repeatTimes(time, List.of(rows))).count()
         <= series.size()) {
       return;

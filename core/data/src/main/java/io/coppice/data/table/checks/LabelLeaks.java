@@ -55,7 +55,7 @@ public final class LabelLeaks {
   /** About one table in this many may get a false warning by chance. */
   private static final int CHANCE = 1000;
 
-  /** Larger tables are sampled. */
+  /** A table with more values than this (rows times columns) is subsampled. */
   private static final int MAX_CELLS = 1_000_000;
 
   /** The most characters for the list of columns. The advice after it names them all. */
@@ -69,7 +69,7 @@ public final class LabelLeaks {
   /** Each sample's person. It is cached, because without an identifier it hashes the whole row. */
   private final long[] persons;
 
-  /** For each sample, its class or the rank of its number. */
+  /** For each sample, its class index or the rank of its regression target. */
   private final double[] labels;
 
   /** The log-likelihood ratio that counts as significant, corrected for the number of columns. */
@@ -85,7 +85,8 @@ public final class LabelLeaks {
       double[] sorted = Arrays.stream(labels).sorted().toArray();
       Arrays.setAll(labels, i -> below(sorted, labels[i]) + below(sorted, Math.nextUp(labels[i])));
     }
-    // If people never change their label, their further rows are no further evidence.
+    // If each person always has the same label, use one row per person, because the others add no
+    // evidence.
     long[] first = data.clusters();
     boolean isFixed =
         IntStream.range(0, first.length).allMatch(i -> labels[i] == labels[(int) first[i]]);
@@ -166,7 +167,8 @@ public final class LabelLeaks {
     if (column.different() <= FEW_VALUES) {
       return predicts(cells(filled, value, 1), LOOSE);
     }
-    // Numbers that repeat may be codes. Copies of a row would predict each other, though.
+    // Repeated integers may be category codes. Test that with one row per person, because duplicate
+    // rows would predict each other.
     boolean mayBeCodes = column.areWhole() && 2 * column.different() <= column.filled();
     Set<Long> seen = new HashSet<>();
     int[] unique = Arrays.stream(filled).filter(i -> mayBeCodes && seen.add(persons[i])).toArray();
@@ -285,7 +287,10 @@ public final class LabelLeaks {
     return leaks ? Optional.of("") : Optional.empty();
   }
 
-  /** The log-likelihood ratio of classes by cell against classes that ignore the cells. */
+  /**
+   * The log-likelihood ratio of a class distribution per cell against one distribution for all
+   * cells.
+   */
   private double information(List<int[]> cells) {
     return entropy(cells.stream().flatMapToInt(Arrays::stream).toArray())
         - cells.stream().mapToDouble(this::entropy).sum();

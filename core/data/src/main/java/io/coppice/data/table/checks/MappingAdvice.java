@@ -28,12 +28,13 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Writes the line of {@link Mapping} that makes a table fit a run. Owners paste these lines, so a
- * name without evidence becomes a placeholder in capital letters.
+ * Suggests the {@link Mapping} line for data.yaml that makes a table's names match those of a
+ * training run. Users paste these lines, so an uncertain match is shown as a placeholder in capital
+ * letters.
  */
 public final class MappingAdvice {
 
-  /** More unknown categories suggest a different column, not different spellings. */
+  /** More unknown categories than this suggest a different column, not different spellings. */
   private static final int MAX_WORDS = 20;
 
   /** Two classes are matched to a run's by frequency only if one is this many times as frequent. */
@@ -41,7 +42,10 @@ public final class MappingAdvice {
 
   private MappingAdvice() {}
 
-  /** Sentences to append for the columns of a run that a table lacks; empty if it has all. */
+  /**
+   * Advice on mapping the run's columns that the table lacks, to append to a message; empty if none
+   * is missing.
+   */
   static String forColumns(TableSamples samples, List<Feature> wanted) {
     Table table = samples.table();
     List<Feature> lacking = wanted.stream().filter(c -> table.find(c.name()).isEmpty()).toList();
@@ -124,7 +128,7 @@ public final class MappingAdvice {
     return words;
   }
 
-  /** The file's frequent words that a list lacks, also after the mapping. */
+  /** The file's frequent categories that are not in {@code listed}, even after the mapping. */
   private static List<String> unknown(Column column, List<String> listed) {
     Vocabulary known = new Vocabulary(listed);
     Map<String, String> mapped = translation(column);
@@ -135,7 +139,10 @@ public final class MappingAdvice {
     return words.size() > MAX_WORDS ? List.of() : words;
   }
 
-  /** Pairs such as {@code female} and {@code f}, among the listed words that the column lacks. */
+  /**
+   * Matches the file's categories to unused ones of the run by abbreviation, such as {@code f} to
+   * {@code female}.
+   */
   private static Map<String, String> bySpelling(
       Column column, List<String> own, List<String> listed) {
     Vocabulary present = new Vocabulary(column.dictionary());
@@ -179,7 +186,10 @@ public final class MappingAdvice {
     return LabelColumn.byTitle(samples.table(), run.label()).or(() -> samples.classes().column());
   }
 
-  /** A sentence to append for the frequent classes that a run lacks; it may be empty. */
+  /**
+   * Advice on mapping the frequent classes that a run does not know, to append to a message; may be
+   * empty.
+   */
   public static String forClasses(TableSamples samples, DataSpec run) {
     Optional<Column> label = label(samples, run);
     List<String> own = label.map(column -> unknown(column, run.classes())).orElse(List.of());
@@ -217,7 +227,7 @@ public final class MappingAdvice {
    * Warns an owner of its frequent classes that a run does not know. With differential privacy, the
    * agent joins the run nevertheless.
    *
-   * @param data before preprocessing
+   * @param data the data set before preprocessing
    */
   public static Optional<String> onUnknownClasses(Dataset data, DataSpec run) {
     return TableSamples.of(data)
@@ -233,7 +243,7 @@ public final class MappingAdvice {
   /**
    * Advice on how to swap two classes in an owner's data, as the end of a sentence.
    *
-   * @param data before preprocessing
+   * @param data the data set before preprocessing
    */
   public static String toSwap(Dataset data, DataSpec run, String one, String other) {
     Optional<TableSamples> samples = TableSamples.of(data);

@@ -22,12 +22,12 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * Finds outliers and columns with two units. Its notes name lines but no cells, because others may
- * read an agent's log.
+ * Finds outliers, and columns that mix two units of measurement. Its notes give line numbers but no
+ * values, because others may read the log.
  */
 public final class OutlierCheck {
 
-  /** Fewer values are outliers, not a second unit. */
+  /** A second unit needs at least this many values; fewer count as outliers. */
   private static final int MIN = 5;
 
   /** The logarithm of the smallest factor between two units. A kilogram is 2.2 pounds. */
@@ -37,8 +37,8 @@ public final class OutlierCheck {
   private static final double WIDE = Math.log(5);
 
   /**
-   * Values in two units are at least this many standard deviations apart. Two populations overlap
-   * more.
+   * Two groups of values suggest two units only if they are this many standard deviations apart.
+   * Real subpopulations overlap more.
    */
   private static final double APART = 4;
 
@@ -64,7 +64,8 @@ public final class OutlierCheck {
     this.stride = stride;
     this.rows =
         IntStream.range(0, table.rows() / stride)
-            // Jitter, as units may alternate by row.
+            // Sample at random offsets, because a fixed stride could miss units that alternate by
+            // row.
             .map(i -> i * stride + Math.floorMod(SplitMix64.seed(i), stride))
             .filter(row -> Math.abs(column.number(row)) > 0)
             .toArray();

@@ -9,14 +9,14 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Measures the time between the rows of windows. A model sees only their order, so at half the rate
- * every frequency seems twice as high.
+ * Measures the sampling interval of time-series windows. Sites must agree on it, because a model
+ * sees no timestamps: at half the sampling rate, every frequency seems twice as high.
  */
 public final class SamplingRate {
 
   public static final String CODE = "other-sampling-rate";
 
-  /** Allows for jitter and for the lengths of months. */
+  /** The relative tolerance between intervals, which allows for jitter and for unequal months. */
   private static final double TOLERANCE = 0.1;
 
   /** This share of the windows may span a pause. */

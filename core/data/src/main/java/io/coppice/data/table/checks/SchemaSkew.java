@@ -40,7 +40,10 @@ public final class SchemaSkew {
   /** Partners differ, but their means are rarely this many standard deviations apart. */
   private static final double FAR = 6;
 
-  /** If a smaller share of values is not 0, a few rows set the scale, so it varies by chance. */
+  /**
+   * A column is sparse if less than this share of its values is non-zero. Its scale then depends on
+   * a few rows, and varies by chance.
+   */
   static final double SPARSE = 0.05;
 
   private static final double FEW_UNKNOWN = 0.01;
@@ -48,8 +51,8 @@ public final class SchemaSkew {
   private static final double MAX_TAIL_SHARE = 0.2;
 
   /**
-   * Values are out of range if this share of them lies outside. Beyond an encoding's outer knots,
-   * they also get this share of the range as a margin.
+   * A column gets a warning if more than this share of its values is out of range. The outer bin
+   * edges ("knots") of an encoding also get this share of their span as a margin.
    */
   private static final double BEYOND = 0.1;
 
@@ -72,7 +75,7 @@ public final class SchemaSkew {
    * Warns about the categories of a table that a run does not know, most frequent first. These
    * sentences are for the owner's screen, not for a log.
    *
-   * @param data before preprocessing
+   * @param data the data set before preprocessing
    */
   public static List<Diagnostic> unknownWords(Dataset data, DataSpec run) {
     Notes notes = new Notes();
@@ -131,7 +134,7 @@ public final class SchemaSkew {
    * Compares the regression targets with their declared range. Only a schema has that range,
    * because statistics later replace it.
    *
-   * @param data before preprocessing
+   * @param data the data set before preprocessing
    */
   public static List<Diagnostic> ofTarget(Dataset data, DataSpec schema) {
     Notes notes = new Notes();
@@ -150,7 +153,10 @@ public final class SchemaSkew {
     return notes.list();
   }
 
-  /** Counts the cells that are unknown categories to a run, or lie well outside its ramps. */
+  /**
+   * Counts the cells whose category the run does not know, or whose number lies well outside the
+   * encoding's bins.
+   */
   public static long countUnknown(Column column, Feature run) {
     return switch (run) {
       case Feature.Category category -> column.count(category.unknownWords());

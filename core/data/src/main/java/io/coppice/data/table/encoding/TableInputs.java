@@ -37,7 +37,7 @@ import java.util.stream.IntStream;
  * @param rounding the functions that round raw numbers for privacy before they are encoded, by the
  *     position of each number's first input
  */
-@SuppressWarnings("ArrayRecordComponent") // never compared
+@SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
 public record TableInputs(
     Table table,
     List<Feature> wanted,

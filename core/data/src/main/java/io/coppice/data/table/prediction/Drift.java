@@ -24,7 +24,9 @@ public final class Drift {
   private final int window;
 
   /**
-   * @param window rows of one sample; they are not independent
+   * Creates a drift check for a model's scaled numeric columns.
+   *
+   * @param window the number of rows in one sample, which do not count as independent observations
    */
   public Drift(DataSpec model, int window) {
     this.window = window;

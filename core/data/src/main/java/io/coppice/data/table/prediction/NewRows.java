@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/** A table's rows to predict: what identifies them, and how they differ from its training data. */
+/**
+ * The rows of a table that a model is to predict: what identifies them, and how they differ from
+ * the model's training data.
+ */
 public final class NewRows {
 
   private final TableSamples samples;
@@ -28,6 +31,8 @@ public final class NewRows {
   private final List<Column> others;
 
   /**
+   * Finds the model's columns in a table.
+   *
    * @throws DataFormatException if the table lacks a column of the model
    */
   public NewRows(TableSamples samples, DataSpec model) {
@@ -94,7 +99,7 @@ public final class NewRows {
         .toList();
   }
 
-  /** Whether no cell of a sample gives the model a value. */
+  /** Whether all of a sample's features are missing or unusable. */
   public boolean isEmpty(int sample) {
     return encoder.missing(rows(sample)) == 1;
   }

@@ -10,7 +10,7 @@ import java.util.Map;
 /**
  * One record to predict, from {@link RowReader}.
  *
- * @param cells by the model's name of their column
+ * @param cells the feature values, by the model's column names
  * @param others the fields that the model does not read, as they came
  * @param absent the model's columns that the record lacks; they count as missing values
  * @param warnings why the record may have been misread
@@ -22,8 +22,10 @@ public record Row(
     List<Diagnostic> warnings) {
 
   /**
-   * @param text empty for a missing value
-   * @param number NaN if the text is not a number
+   * One value of a record.
+   *
+   * @param text the value as text; empty if it is missing
+   * @param number the numeric value; NaN if the text is not a number
    */
   record Cell(String text, float number) {
     static final Cell MISSING = new Cell("", Float.NaN);
@@ -33,7 +35,7 @@ public record Row(
     warnings.add(Diagnostic.warning(code, message));
   }
 
-  /** The cell of a column; missing if it has one of the model's codes for that. */
+  /** The cell of a column. The model's missing-value codes are returned as a missing cell. */
   Cell cell(Feature column) {
     Cell cell = cells.getOrDefault(column.name(), Cell.MISSING);
     boolean isGap =

@@ -41,7 +41,7 @@ public final class RowEncoder {
     }
   }
 
-  /** The network's input, [inputs of a row, rows], as {@link TableInputs} gives it. */
+  /** Encodes a sample as {@link TableInputs} does, in the shape [inputs per row, rows]. */
   public float[] inputs(List<Row> rows) {
     int length = rows.size();
     float[] inputs = new float[width * length];
@@ -66,7 +66,7 @@ public final class RowEncoder {
     return inputs;
   }
 
-  /** The share of the cells that give the model no value, in [0, 1]. */
+  /** The share of a sample's feature cells that are missing or unusable, in [0, 1]. */
   public double missing(List<Row> rows) {
     int missing = 0;
     for (Row row : rows) {
@@ -117,8 +117,8 @@ public final class RowEncoder {
   }
 
   /**
-   * Whether a value is an outlier. One within the encoding's knots is not, which allows for long
-   * tails.
+   * Whether a value is an outlier. One within the encoding's outer bin edges is not, which allows
+   * for long tails.
    */
   static boolean isFar(Feature.Number trained, double value) {
     return (trained.isScaled() || trained.ramps().isPresent())

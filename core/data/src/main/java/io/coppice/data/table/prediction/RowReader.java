@@ -97,7 +97,7 @@ public final class RowReader {
   /**
    * Reads a record.
    *
-   * @param fields numbers, booleans, strings or null, by their title
+   * @param fields the record's values by field name: numbers, booleans, strings or null
    * @throws DataFormatException if two fields fill the same column
    */
   public Row read(Map<String, ?> fields) {
@@ -126,10 +126,12 @@ public final class RowReader {
   }
 
   /**
-   * The row of a record, as training would read it. Of the key, it has only the model's columns.
+   * Extracts the row from a Kafka record, as training would. From the record's key, it takes only
+   * fields that the model reads.
    *
    * @param key gives the fields of the record's key. It is asked only if the value lacks a column
-   * @throws DataFormatException with a phrase about the record, if it deletes its row
+   * @throws DataFormatException if the record deletes its row; the caller must prefix the message
+   *     with the record's name
    */
   public Map<String, Object> unwrap(Map<String, Object> fields, Supplier<Map<String, Object>> key) {
     Predicate<String> isRead = title -> column(title, fields).isPresent();
@@ -183,7 +185,7 @@ public final class RowReader {
    * Says which column a record lacks, and which line of data.yaml would map it.
    *
    * @param source what to call the record's origin
-   * @param fields for which {@link #read} has found an absent column
+   * @param fields the fields of a record in which {@link #read} found a column missing
    */
   public String advice(String source, Map<String, ?> fields) {
     Table table = new Table(options, false);

@@ -18,8 +18,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The latest rows of each time series in a stream. A series is one person or machine: the value of
- * the column {@code together} of data.yaml, or of a column with such a title, or the record's key.
+ * Keeps a sliding window for each time series in a stream. A series is the rows of one person or
+ * machine. It is identified by the {@code together} column of data.yaml, by a column named like an
+ * identifier, or by the record's Kafka key.
  */
 public final class RowWindows {
 
@@ -33,7 +34,7 @@ public final class RowWindows {
   private final TableOptions options;
   private final Map<String, Deque<Entry>> series = Caches.lru(MAX_SERIES);
 
-  /** The titles of the last record, and those among them that tell series and time. */
+  /** The field names of the last record, from which the identifier and time fields were chosen. */
   private Set<String> titles = Set.of();
 
   private List<String> names = List.of();
@@ -48,14 +49,15 @@ public final class RowWindows {
   }
 
   /**
-   * Adds a row. If its time is before that of the row before, its series starts again.
+   * Adds a row to its series. If the time goes backwards, the window is cleared first.
    *
-   * @param fields of the record that the row was read from
-   * @param key tells the series if no field does; "" if the stream has only one. Empty if other
-   *     partitions may have rows of the same series
-   * @param position in the stream
+   * @param fields the fields of the record that the row was read from
+   * @param key the record's key, which identifies the series if no field does. It is "" for a
+   *     stream with one series, and absent if other Kafka partitions may hold rows of the same
+   *     series
+   * @param position the record's offset in the stream
    * @return the latest rows of its series, oldest first; fewer than a window at its start
-   * @throws DataFormatException if the record does not tell its series, but should
+   * @throws DataFormatException if the record lacks the expected identifier field
    */
   public List<Row> add(Row row, Map<String, ?> fields, Optional<String> key, long position) {
     if (length == 1) {

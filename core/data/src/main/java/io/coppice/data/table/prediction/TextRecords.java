@@ -77,7 +77,10 @@ public final class TextRecords {
     return fields;
   }
 
-  /** The total length of the titles in a value, whose own title has this length. */
+  /**
+   * The total length of the flattened field names in a value, whose own name has the length
+   * {@code own}.
+   */
   private static long titleChars(long own, JsonNode value) {
     long chars = own;
     for (Map.Entry<String, JsonNode> field : value.properties()) {
@@ -115,7 +118,10 @@ public final class TextRecords {
     return !header.isEmpty();
   }
 
-  /** The titles of a CSV stream, each with an empty cell; empty for JSON, or before the header. */
+  /**
+   * The column names of a CSV stream, each with an empty cell; empty for JSON, or before the
+   * header.
+   */
   public Map<String, Object> header() {
     return fields(header, Collections.nCopies(header.size(), ""));
   }

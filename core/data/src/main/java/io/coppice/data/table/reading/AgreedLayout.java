@@ -14,7 +14,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Parses a later export of a table with the format that was detected when its owner consented. */
+/**
+ * Parses a later version of a table ("export") with the format that was detected when its owner
+ * consented to training.
+ */
 record AgreedLayout(FileFormat format) {
 
   /** The records of a text file. */
@@ -23,8 +26,8 @@ record AgreedLayout(FileFormat format) {
   }
 
   /**
-   * The layout of an export; empty if its header has none of the titles. Broken rows are reported
-   * to the table.
+   * The layout of an export; empty if its header has none of the stored column names. Broken rows
+   * are reported to the table.
    */
   Optional<TableLayout> layout(Lines source, Table table) throws IOException {
     try (Stream<Line> all = source.read()) {

@@ -120,6 +120,8 @@ public final class AvroRows {
   }
 
   /**
+   * Flattens a value into the cells of a row.
+   *
    * @param missing the schemas of the enclosing null records, so that a recursive schema does not
    *     expand forever
    */

@@ -15,7 +15,9 @@ import java.util.stream.Stream;
 final class CsvRecords {
 
   /**
-   * @param line where it starts, from 1
+   * The text of one record.
+   *
+   * @param line the number of its first line, from 1
    */
   record Text(long line, String content) {}
 

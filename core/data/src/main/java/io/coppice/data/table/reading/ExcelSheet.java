@@ -35,7 +35,10 @@ record ExcelSheet(Path file, String name) implements Lines {
 
   private static final byte[] ZIP = {'P', 'K', 3, 4};
 
-  /** Dates are plain numbers with a format of years, days or hours. */
+  /**
+   * Matches date formats. Excel stores dates as plain numbers, so only the cell's format reveals
+   * them.
+   */
   private static final Pattern DATE = Pattern.compile("[ydh]|YY|DD|HH");
 
   /** Whether a file is from Excel, whatever its name is. */

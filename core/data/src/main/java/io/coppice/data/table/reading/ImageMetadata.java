@@ -16,7 +16,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * A table beside folders of classes. It tells more about each image, such as its site or patient.
+ * A metadata table for images that are labelled by their folders. It gives further facts about each
+ * image, such as its site or patient.
  */
 public final class ImageMetadata {
 
@@ -42,7 +43,7 @@ public final class ImageMetadata {
   /**
    * Uses a table as metadata; empty unless one of its columns names image files.
    *
-   * @param known images by what a cell may call them
+   * @param known the image files, by each name that a cell may use for them
    * @param name gives the sample's name for an image file
    */
   public static Optional<ImageMetadata> of(

@@ -33,12 +33,13 @@ import java.util.stream.StreamSupport;
 /**
  * A table as JSON: a list of objects, or one object after the other.
  *
- * @param keys of all objects, in the order of their first occurrence
- * @param skipsBroken whether a broken one of JSON lines leaves the others usable
+ * @param keys the keys of all objects, in the order of their first occurrence
+ * @param skipsBroken whether malformed lines of a JSON Lines file are skipped instead of failing
+ *     the read
  */
 public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implements Lines {
 
-  /** Python writes NaN and Infinity, though JSON has neither. */
+  /** Accepts NaN and Infinity, which Python writes although JSON does not allow them. */
   public static final ObjectMapper MAPPER =
       JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
 
@@ -51,7 +52,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
   /**
    * The keys of all objects, in the order of their first occurrence.
    *
-   * @param isAlone false for one of several files, which may well hold a single record
+   * @param isAlone whether this is the table's only file. If so, a single nested object is refused
    */
   static Set<String> keysIn(Path file, boolean isAlone, Runnable onTombstone, Table table)
       throws IOException {
@@ -77,7 +78,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
     return keys;
   }
 
-  /** The values of a row. Those of an object in it are called {@code user.age}. */
+  /** Flattens a row's values. Nested fields get dotted names, such as {@code user.age}. */
   public static Map<String, JsonNode> flat(String start, ObjectNode row) {
     Map<String, JsonNode> values = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> field : row.properties()) {
@@ -140,7 +141,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
     }
   }
 
-  /** One character per byte, so that the parser sees the original bytes. */
+  /** Opens a file with one character per byte, so that the parser sees the original bytes. */
   private static LineNumberReader text(Path file) throws IOException {
     return new LineNumberReader(
         new InputStreamReader(DataFiles.open(file), StandardCharsets.ISO_8859_1));

@@ -13,9 +13,9 @@ import java.util.stream.Stream;
 public interface Lines {
 
   /**
-   * A line.
+   * One line, split into cells.
    *
-   * @param number in its file, from 1
+   * @param number the line number in the file, from 1
    */
   record Line(long number, List<String> cells) {
 

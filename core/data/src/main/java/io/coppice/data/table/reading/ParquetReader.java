@@ -44,7 +44,7 @@ final class ParquetReader {
 
   private static final String HUB = "huggingface";
 
-  /** The hub's images are groups with their file in this field. */
+  /** The field that holds the encoded image in Hugging Face's image structs. */
   private static final String BYTES = "bytes";
 
   /**
@@ -60,8 +60,8 @@ final class ParquetReader {
   /**
    * A column of the file, which may become several of the table.
    *
-   * @param position in the file; -1 for a list or group that is ignored
-   * @param names of its columns in the table
+   * @param position the column's index in the file; -1 for a list or group that is ignored
+   * @param names the names of the table columns that it becomes
    * @param classes the class names, if its values are class indices; otherwise empty
    */
   private record Source(SchemaNode node, int position, List<String> names, List<String> classes) {
@@ -108,8 +108,9 @@ final class ParquetReader {
   }
 
   /**
-   * If a page claims more bytes than its column has, the library asks for 0 more bytes forever. It
-   * does so in a thread of its own that nobody can interrupt, so the file itself has to refuse.
+   * Stops an endless loop in the Parquet library. If a page claims more bytes than its column has,
+   * the library keeps reading 0 bytes. Its thread cannot be interrupted, so this wrapper fails the
+   * read.
    */
   private record Guarded(InputFile file, AtomicInteger emptyReads) implements InputFile {
     private static final int MAX_EMPTY_READS = 100_000;
@@ -246,7 +247,9 @@ final class ParquetReader {
         feature.path("names").valueStream().map(JsonNode::asText).toList());
   }
 
-  /** A list becomes a column for each position, a group one for each field. */
+  /**
+   * The names of the flattened columns: one for each element of a list, or each field of a struct.
+   */
   private static Stream<String> names(String name, Object sample) {
     return switch (sample) {
       case PqStruct group ->

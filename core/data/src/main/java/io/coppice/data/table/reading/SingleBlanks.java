@@ -3,7 +3,10 @@ package io.coppice.data.table.reading;
 import java.io.IOException;
 import java.io.Reader;
 
-/** Text whose cells are separated by any number of blanks and tabs, with a single blank instead. */
+/**
+ * Collapses each run of spaces and tabs into one space, so that a CSV parser can read aligned
+ * columns.
+ */
 final class SingleBlanks extends Reader {
 
   private final Reader in;

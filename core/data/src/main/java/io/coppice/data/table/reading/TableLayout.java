@@ -29,14 +29,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * How a file holds its table. It differs between partners, so Coppice finds it out from the whole
- * file. Options override it.
+ * Where a file has its header and data rows, and how it writes numbers. This is detected from the
+ * whole file, unless options override it.
  *
  * @param header names of the columns; empty for those without a name
- * @param units that follow the numbers of each column, such as "cm"; empty for most
- * @param skipped lines before the first row of data
+ * @param units the unit that follows each column's numbers, such as "cm"; empty for most
+ * @param skipped the number of lines before the first data row
  * @param rows an upper bound for the number of rows
- * @param noRows numbers of the lines below that hold something else than data
+ * @param noRows the line numbers of later lines that are not data
  * @param classLine a line with few different cells, like the labels of a transposed table
  */
 record TableLayout(
@@ -65,14 +65,17 @@ record TableLayout(
   /** Share of the lines that must have the same number of cells. */
   private static final double REGULAR = 0.9;
 
-  /** If more rows do not fit the header, the file was not understood. */
+  /**
+   * If more than this share of the rows is wider than the header, the detected layout must be
+   * wrong.
+   */
   private static final double MAX_TOO_WIDE = 0.05;
 
   /**
    * The lines at the beginning of a file.
    *
-   * @param width cells of most lines
-   * @param share of the lines that have as many
+   * @param width the usual number of cells in a line
+   * @param share the fraction of the lines that have this width
    */
   private record Sample(Lines source, List<Line> lines, int width, double share) {
 

@@ -147,7 +147,9 @@ public final class TableReader {
     }
   }
 
-  /** The layout stored at consent, or else a newly detected one. */
+  /**
+   * The layout stored when the data's owner consented to training, or else a newly detected one.
+   */
   private static TableLayout layout(Path file, List<String> fields, Table table)
       throws IOException {
     TableOptions options = table.options();

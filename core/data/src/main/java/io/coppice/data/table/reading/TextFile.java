@@ -116,7 +116,10 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
     }
   }
 
-  /** Its lines, cut by a separator; a blank means any number of them. Empty lines are left out. */
+  /**
+   * The file's non-empty lines, split at a separator. A space as the separator matches any run of
+   * blanks.
+   */
   Lines lines(char separator) {
     return new Separated(path, charset.name(), String.valueOf(separator), false);
   }

@@ -31,8 +31,9 @@ import java.util.stream.IntStream;
  * column.
  */
 /*
- * An operator sees whether a run is refused, and so could probe this schema. It therefore has no
- * count, no scaling and no rare category, and the operator cannot move any of its thresholds.
+ *  The operator who defines a training run sees whether a site refuses it, and could probe this
+ *  schema that way. So the schema holds no counts, scaling or rare categories, and the operator
+ *  cannot change its thresholds.
  */
 public final class ExpectedSchema {
 
@@ -62,7 +63,9 @@ public final class ExpectedSchema {
   private final List<String> classes;
 
   /**
-   * @param data before preprocessing
+   * Derives the expected schema from the owner's data.
+   *
+   * @param data the data set before preprocessing
    */
   public ExpectedSchema(Dataset data) {
     this.data = data;
@@ -100,7 +103,10 @@ public final class ExpectedSchema {
     return label.equals(Optional.of(column));
   }
 
-  /** The values that at least five people have, and too large a share of them for a run to skip. */
+  /**
+   * The values that at least five people have, and whose share reaches
+   * {@link DataSpec#DEFAULT_LEFT_OUT}.
+   */
   private static List<String> frequent(IntFunction<String> names, long[] persons) {
     Map<String, Integer> counts =
         RareValueSuppression.countPeople(persons.length, names, i -> persons[i]);
@@ -115,7 +121,10 @@ public final class ExpectedSchema {
         .toList();
   }
 
-  /** For the owner: the label, and the columns of each kind. */
+  /**
+   * A summary to show to the owner, by heading: the label, the columns of each type, and what
+   * counts as a person.
+   */
   public Map<String, List<String>> shown() {
     Map<String, List<String>> lines = new LinkedHashMap<>();
     String unnamed =
@@ -166,11 +175,11 @@ public final class ExpectedSchema {
   }
 
   /**
-   * How a run's preprocessing departs from this schema; nothing if it matches. It may read fewer
-   * columns, and know more classes.
+   * Lists how a run's preprocessing differs from this schema. A run may read fewer columns, and
+   * list more classes.
    *
-   * @param isStrict whether classes and the number of columns count. Not under differential
-   *     privacy, because one record can make a class frequent
+   * @param isStrict whether to check the classes and the number of columns, too. It must be false
+   *     under differential privacy, because one record can make a class frequent
    */
   public List<SchemaDifference> differences(DataSpec spec, boolean isStrict) {
 
@@ -192,7 +201,8 @@ public final class ExpectedSchema {
         found.add(new SchemaDifference.MissingClasses(lacking));
       }
     }
-    // Without differential privacy, skipping an exact number could show the one person who has it.
+    // Without differential privacy, a run that declares one exact label value missing could expose
+    // the only person who has it.
     if (isStrict
         && named.isPresent()
         && (spec.target().isPresent() || !table.orElseThrow().options().ranges().isEmpty())
@@ -245,7 +255,7 @@ public final class ExpectedSchema {
   }
 
   /**
-   * Checks the titles of a definition's columns.
+   * Checks that the table has all columns that a run reads.
    *
    * @throws DataFormatException if one is missing
    */

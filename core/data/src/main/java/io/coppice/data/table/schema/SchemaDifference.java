@@ -33,7 +33,7 @@ public sealed interface SchemaDifference {
     return this instanceof UnreadColumn || this instanceof NewColumn;
   }
 
-  /** For the owner; "it" is the run. */
+  /** Describes the difference to the data's owner, in a sentence that calls the run "it". */
   default String sentence() {
     return switch (this) {
       case OtherLabel(var column, var expected) ->

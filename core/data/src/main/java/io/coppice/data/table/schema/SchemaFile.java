@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * A {@value TableOptions#FILE} without its table: all that an operator needs to start a run.
  *
  * @param spec the preprocessing, before the partners' statistics refine it
- * @param table has the columns and the shape of the samples, but no rows
+ * @param table an empty data set with the declared columns and sample shape
  * @param options all keys of the file
  */
 public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {

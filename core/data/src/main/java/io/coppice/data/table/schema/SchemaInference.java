@@ -55,6 +55,8 @@ public final class SchemaInference {
   private final DataSpec proposed;
 
   /**
+   * Infers the schema of a table.
+   *
    * @param data labelled rows, before preprocessing
    * @throws DataFormatException if they are not a table, or have nothing to learn from
    */
@@ -71,8 +73,8 @@ public final class SchemaInference {
   }
 
   /**
-   * Reduces a table's proposal to a schema. Ranges replace its means and knots, and class shares
-   * are dropped.
+   * Reduces a proposed preprocessing to a schema. Ranges replace its means and bin edges, and class
+   * shares are dropped.
    *
    * @param data labelled rows, before preprocessing; or the empty table of a {@link SchemaFile}
    */

@@ -55,13 +55,16 @@ public final class TableReview {
   /** The most codes that are kept of one column, because each becomes an input. */
   private static final int MAX_CODES = 300;
 
-  /** More values that look like numbers with a decimal comma are hardly categories. */
+  /**
+   * A column with more distinct values than this is not categorical if they look like numbers with
+   * a decimal comma.
+   */
   private static final int MAX_NUMERALS = 20;
 
   /** A class is rare below this fraction of the share that it would have in balanced data. */
   private static final double RARE = 0.2;
 
-  /** From so many rows, even a rare class can be learnt. */
+  /** With at least this many rows, even a rare class can be learnt. */
   private static final int FEW_OF_CLASS = 100;
 
   private static final String KEEP = "If one is a feature, add 'keep: [COLUMN]' to data.yaml.";
@@ -100,7 +103,7 @@ public final class TableReview {
     this.persons = Arrays.stream(rows).mapToLong(row -> byRow[row]).toArray();
   }
 
-  /** The label and the columns, still without classes. */
+  /** Proposes the label column and the features. The class names are added later. */
   public DataSpec propose() {
     samples.classes().remark().ifPresent(notes::add);
     samples.classes().noteGuess(samples.table().options(), labels, notes);
@@ -133,8 +136,8 @@ public final class TableReview {
   }
 
   /**
-   * The features and the label that {@link #propose} would use of a labelled table. This is far
-   * quicker.
+   * The names of the features and the label that {@link #propose} would use, found far more
+   * quickly.
    */
   public static List<String> usedColumns(TableSamples samples, Dataset labelled) {
     TableReview review = new TableReview(samples, labelled, new Notes());
@@ -169,7 +172,7 @@ public final class TableReview {
     int different = column.different();
     int filled = column.filled();
     if (filled == 0
-        // One value and blanks form a checkbox.
+        // A column with one value and enough empty cells is a checkbox, not a constant.
         || (different == 1 && column.missing() < MIN_ROWS)) {
       return Optional.of(filled == 0 ? "empty" : "constant");
     }
@@ -339,8 +342,8 @@ public final class TableReview {
   }
 
   /**
-   * Whether the samples are so few that they are only for a trial: their definition cannot be
-   * published.
+   * Whether there are so few samples that they suit only a local trial. The five-person privacy
+   * rule is then not applied to numbers, so the proposal must not be published.
    */
   private boolean isTiny() {
     return chosen.length < RareValueSuppression.MIN_COUNTED;
