@@ -136,10 +136,18 @@ class PatienceTest {
     assertThatThrownBy(() -> five.ledger.forEach(new RunState(five.run)::apply))
         .isInstanceOf(OutOfOrderException.class)
         .hasMessageContaining("The absent keepers are [p4].");
-    RunState waiting = new RunState(five.run);
+    RunState patient = new RunState(five.run);
     int drop = five.ledger.indexOf(new LedgerEntry(RUN, five.events(RoundClosed.class).getFirst()));
-    five.ledger.subList(0, drop).forEach(waiting::apply);
-    five.run.definition().getPrivacy().setPatienceMillis(null);
+    five.ledger.subList(0, drop).forEach(patient::apply);
+    TrainingRun withoutPatience = five.run.definition();
+    withoutPatience.getPrivacy().setPatienceMillis(null);
+    RunState waiting =
+        new RunState(
+            TrainingPlan.of(withoutPatience, 0),
+            patient.progress(),
+            patient.agents(),
+            patient.participants(),
+            patient.named().orElse(null));
     assertThatThrownBy(() -> waiting.apply(five.ledger.get(drop)))
         .hasMessageContaining("Round 0 cannot be dropped.");
   }
@@ -163,7 +171,7 @@ class PatienceTest {
 
     final Set<String> away = new HashSet<>();
     final List<LedgerEntry> ledger = new ArrayList<>();
-    final TrainingPlan run;
+    TrainingPlan run;
     long now;
 
     private final Partners partners;
@@ -187,8 +195,10 @@ class PatienceTest {
     }
 
     Coalition waitingForAll() {
-      run.definition().getPrivacy().setPatienceMillis(null);
-      run.definition().getPrivacy().setQuorum(partners.names().size());
+      TrainingRun changed = run.definition();
+      changed.getPrivacy().setPatienceMillis(null);
+      changed.getPrivacy().setQuorum(partners.names().size());
+      run = TrainingPlan.of(changed, 0);
       return this;
     }
 

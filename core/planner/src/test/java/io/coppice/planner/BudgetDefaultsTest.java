@@ -265,7 +265,9 @@ class BudgetDefaultsTest {
     TrainingPlan run = define("rounds=50");
     assertThat(Recipe.deviations(run)).isEmpty();
 
-    run.definition().getPruning().setTargetCost(0.9);
+    TrainingRun changed = run.definition();
+    changed.getPruning().setTargetCost(0.9);
+    run = TrainingPlan.of(changed, 0);
 
     assertThat(Recipe.deviations(run)).containsOnlyKeys("pruning.share");
   }

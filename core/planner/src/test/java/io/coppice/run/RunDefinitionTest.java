@@ -165,7 +165,7 @@ class RunDefinitionTest {
   }
 
   @Test
-  void callersCannotChangeItsKeysOrDigests() {
+  void callersCannotChangeIt() {
     var agents = new TreeMap<>(Map.of("a", Definitions.anyKey()));
     TrainingRun record = new Partners("east").makePrivate(Definitions.run("run"), agents).build();
     TrainingRun before = TrainingRun.newBuilder(record).build();
@@ -181,6 +181,11 @@ class RunDefinitionTest {
             run.partners().iterator().next().getPublicKey(),
             copy.getTrustedKeys().getFirst().getPublicKey())
         .forEach(buffer -> buffer.putLong(0));
+    record.setRounds(999);
+    run.definition().getTraining().setBatchSize(999);
+    run.definition().getTrustedKeys().getFirst().getPublicKey().getLong();
+    run.updateRules().setValidationValues(999);
+    assertThat(run.definition().getTrustedKeys().getFirst().getPublicKey().isReadOnly()).isTrue();
 
     assertThat(run.definition()).isEqualTo(before);
     assertThat(run.digestBytes()).isEqualTo(ContentDigest.of(before));

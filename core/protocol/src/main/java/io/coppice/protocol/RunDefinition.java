@@ -44,7 +44,7 @@ import java.util.stream.Stream;
  * A run's definition, and what follows from it for the log: who takes part, and which masks and
  * vectors each round has. It needs neither the run's algorithm nor its network.
  *
- * <p>Threads may share it, because it never changes, and returns copies of its keys and digests.
+ * <p>Immutable: it keeps a private copy of the record, and hands out only copies and views.
  */
 public class RunDefinition {
 
@@ -101,7 +101,8 @@ public class RunDefinition {
         "The costs are for %d layers, not %d.",
         costs,
         layout.prunable().size());
-    this.definition = run;
+    this.definition = RecordCopies.of(run);
+
     this.since = since;
     this.layout = layout;
   }
@@ -121,11 +122,11 @@ public class RunDefinition {
   }
 
   /**
-   * The record in the topic {@code runs}. All callers share it, so only read it. To change it or
-   * pass it to a builder, first copy it with {@link RecordCopies}.
+   * Returns the record in the topic {@code runs}, as a new {@linkplain RecordCopies#view view}.
+   * That takes microseconds, so call it outside loops over weights.
    */
   public TrainingRun definition() {
-    return definition;
+    return RecordCopies.view(definition);
   }
 
   /**
@@ -146,7 +147,7 @@ public class RunDefinition {
    * instead; the other methods then use its result.
    */
   public UpdateRules updateRules() {
-    return definition.getUpdates();
+    return RecordCopies.view(definition.getUpdates());
   }
 
   /** The {@link ContentDigest} of the definition, which every update names. */
@@ -330,7 +331,7 @@ public class RunDefinition {
 
   /** The partners that unblind a private run, in ascending order; none in an open run. */
   public List<String> keepers() {
-    return isPrivate() ? definition.getPrivacy().getKeepers() : List.of();
+    return isPrivate() ? List.copyOf(definition.getPrivacy().getKeepers()) : List.of();
   }
 
   /** The keepers that unblind a round, in ascending order. */

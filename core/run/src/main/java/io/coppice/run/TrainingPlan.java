@@ -22,6 +22,7 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.MeasuredCost;
 import io.coppice.schemas.Privacy;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRules;
@@ -66,7 +67,7 @@ public final class TrainingPlan extends RunDefinition {
    * #of}.
    */
   public static TrainingRun withUpdateRules(TrainingRun run) {
-    run.setUpdates(of(run, 0).updateRules());
+    run.setUpdates(RecordCopies.of(of(run, 0).updateRules()));
     return run;
   }
 
@@ -87,7 +88,7 @@ public final class TrainingPlan extends RunDefinition {
               .setCoolsDown(validatesEachRound())
               .build();
     }
-    return computed;
+    return RecordCopies.view(computed);
   }
 
   /**

@@ -8,6 +8,7 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
@@ -101,7 +102,7 @@ class RoundChecksTest {
   @Test
   void anAgentWithAForgedVoucherDoesNotCount() {
     contribute("a", "b", "c");
-    TrainingRun definition = run("a", "b", "c").definition();
+    TrainingRun definition = RecordCopies.of(run("a", "b", "c").definition());
     definition.getTrustedKeys().get(1).setVoucher(definition.getTrustedKeys().get(0).getVoucher());
     assertThat(refusal(TrainingPlan.of(definition, 0), partners.known()))
         .contains("only 2 known partners");

@@ -109,10 +109,12 @@ class BlindingTest {
   }
 
   private void quantise(int rates, double decay) {
-    run.definition().getEncoding().setBits(8);
-    run.definition().getTraining().setLearningRate(0.1);
-    run.definition().getTraining().setLearningRateDecay(decay);
-    run.definition().getPrivacy().setRange(rates * 0.1);
+    TrainingRun changed = run.definition();
+    changed.getEncoding().setBits(8);
+    changed.getTraining().setLearningRate(0.1);
+    changed.getTraining().setLearningRateDecay(decay);
+    changed.getPrivacy().setRange(rates * 0.1);
+    run = RunDefinition.stated(changed, 0);
     AGENTS.forEach(agent -> blinders.put(agent, new Blinder(run, published, 7, agent)));
   }
 

@@ -75,7 +75,7 @@ class SumAlgorithmTest {
 
   private final TwoRounds algorithm = new TwoRounds();
   private final TrainingRun definition = Definitions.run("sums").setRounds(2).build();
-  private final TrainingPlan run = TestRecords.withLayout(definition, algorithm.layout(definition));
+  private TrainingPlan run = TestRecords.withLayout(definition, algorithm.layout(definition));
 
   private RunModel after(long[]... totals) {
     Mask mask = Mask.full(run.layout());
@@ -109,6 +109,7 @@ class SumAlgorithmTest {
   void onlyDifferentialPrivacyClipsEachUnit() throws InterruptedException {
     assertThat(update(after())).containsExactly(30_000, 40_000);
     definition.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, false, null, 0, 0));
+    run = TestRecords.withLayout(definition, run.layout());
     assertThat(update(after())).containsExactly(2990, 3990);
   }
 

@@ -252,7 +252,9 @@ class ModelFoldTest {
   @Test
   void serverLearningRateScalesEveryAggregate() {
     TrainingPlan slower = TestRecords.run();
-    slower.definition().getTraining().setServerLearningRate(0.25);
+    TrainingRun changed = slower.definition();
+    changed.getTraining().setServerLearningRate(0.25);
+    slower = TrainingPlan.of(changed, 0);
     ModelFold fold = started(slower, false);
     fold.onClosed(TestRecords.closed(slower, 0, 0, full));
     delta(0, 0, full, 8).forEach(shard -> give(fold, shard));

@@ -17,6 +17,7 @@ import io.coppice.partner.models.Personalisation.Skipped;
 import io.coppice.planner.Overrides;
 import io.coppice.run.Footprint;
 import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +38,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("modes")
 class PersonalisationTest {
 
-  private final TrainingPlan run =
+  private TrainingPlan run =
       TrainingPlan.of(
           new Overrides()
               .set("model.network=logistic")
@@ -134,8 +135,10 @@ class PersonalisationTest {
   @ParameterizedTest
   @CsvSource({"3000, , common", "15000, , blended", ", 100, blended", "50000, , blended"})
   void theBudgetWinsOverTheBlend(Long maxSize, Long maxMacs, String keeps) throws IOException {
-    run.definition().setMaxSize(maxSize);
-    run.definition().setMaxMacs(maxMacs);
+    TrainingRun changed = run.definition();
+    changed.setMaxSize(maxSize);
+    changed.setMaxMacs(maxMacs);
+    run = TrainingPlan.of(changed, 0);
     Path file = directory.resolve("kept.onnx");
 
     Personalisation found = blend(patients(600, false), patients(500, false));
