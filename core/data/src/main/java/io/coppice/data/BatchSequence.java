@@ -10,8 +10,8 @@ import io.coppice.common.random.SplitMix64;
  * within a batch, and an agent with few samples may use some twice in a round, as in the code of
  * PruneFL's authors.
  *
- * <p>There is no state: after a restart an agent gets the same batches. Epoch e is
- * {@link SplitMix64#permutation} with {@code SplitMix64.seed(seed, SplitMix64.seed(agent), e)}.
+ * <p>There is no state: after a restart an agent gets the same batches. Epoch e is {@link
+ * SplitMix64#permutation} with {@code SplitMix64.seed(seed, SplitMix64.seed(agent), e)}.
  */
 public final class BatchSequence {
 

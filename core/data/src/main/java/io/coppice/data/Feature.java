@@ -60,9 +60,9 @@ public sealed interface Feature {
   }
 
   /**
-   * A numeric column. By default it is one input, {@code (value - mean) / deviation}. With a
-   * {@link PiecewiseLinearEncoding}, each bin ("ramp") is an input, and the standardised value is
-   * an optional further one.
+   * A numeric column. By default it is one input, {@code (value - mean) / deviation}. With a {@link
+   * PiecewiseLinearEncoding}, each bin ("ramp") is an input, and the standardised value is an
+   * optional further one.
    *
    * @param deviation the standard deviation, above 0
    * @param fill the value imputed for a missing one; empty for the mean of each input

@@ -1,6 +1,5 @@
 package io.coppice.partner;
 
-import io.coppice.agent.AgentService;
 import io.coppice.common.Diagnostic;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;

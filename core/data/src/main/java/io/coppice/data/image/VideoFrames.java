@@ -20,8 +20,8 @@ import java.util.stream.LongStream;
 record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements SampleGroups.Clips {
 
   /**
-   * File names of video frames, whose first capturing group identifies the clip:
-   * {@code yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}.
+   * File names of video frames, whose first capturing group identifies the clip: {@code
+   * yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}.
    */
   private static final List<Pattern> NAMES =
       List.of(

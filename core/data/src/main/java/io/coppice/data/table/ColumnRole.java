@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * What a column is for, guessed from its name in the file ("title") and its cells. Only
- * {@link #VALUES} are features.
+ * What a column is for, guessed from its name in the file ("title") and its cells. Only {@link
+ * #VALUES} are features.
  */
 public enum ColumnRole {
   VALUES(""),

@@ -18,8 +18,8 @@ import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 
 /**
- * The declared schema of a table, which overrides type inference: the keys {@code schema},
- * {@code origin} and {@code interval} of {@value TableOptions#FILE}.
+ * The declared schema of a table, which overrides type inference: the keys {@code schema}, {@code
+ * origin} and {@code interval} of {@value TableOptions#FILE}.
  *
  * @param columns each column's schema, by its name in the file, in the order of a model's inputs
  * @param isFromRows whether ranges and categories were taken from real rows

@@ -78,8 +78,8 @@ public final class TextRecords {
   }
 
   /**
-   * The total length of the flattened field names in a value, whose own name has the length
-   * {@code own}.
+   * The total length of the flattened field names in a value, whose own name has the length {@code
+   * own}.
    */
   private static long titleChars(long own, JsonNode value) {
     long chars = own;

@@ -104,8 +104,8 @@ public final class ExpectedSchema {
   }
 
   /**
-   * The values that at least five people have, and whose share reaches
-   * {@link DataSpec#DEFAULT_LEFT_OUT}.
+   * The values that at least five people have, and whose share reaches {@link
+   * DataSpec#DEFAULT_LEFT_OUT}.
    */
   private static List<String> frequent(IntFunction<String> names, long[] persons) {
     Map<String, Integer> counts =
