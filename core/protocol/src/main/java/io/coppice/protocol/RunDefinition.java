@@ -102,7 +102,6 @@ public class RunDefinition {
         costs,
         layout.prunable().size());
     this.definition = RecordCopies.of(run);
-
     this.since = since;
     this.layout = layout;
   }
