@@ -82,8 +82,8 @@ public final class LocalDataSource implements PartnerData {
   private final Set<Diagnostic> told = new HashSet<>();
 
   /**
-   * Whether the owner must confirm declarations in data.yaml when asked, such as {@code people:
-   * none}.
+   * Whether {@code people: none} in data.yaml (the rows describe no people) needs the owner's
+   * confirmation before training without differential privacy.
    */
   private boolean asksOwner;
 
@@ -495,8 +495,8 @@ public final class LocalDataSource implements PartnerData {
 
   /**
    * Whether the data have an identifier column, so that each person has their own privacy budget.
-   * It keeps its value while the files are unusable, because it is reported to the operator of the
-   * runs.
+   * While the files are unusable, it returns the last known answer, so that a broken file does not
+   * change what this partner reports to the operator.
    */
   public synchronized boolean hasIdentifier() {
     return hasIdentifier;
@@ -639,8 +639,8 @@ public final class LocalDataSource implements PartnerData {
 
   private synchronized Dataset choose(
       TrainingPlan run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
-    // First guard the data regardless of the run. Otherwise the operator's choice of classes could
-    // make a small change look large.
+    // First compare all labelled rows with earlier runs, whichever classes this run uses. Otherwise
+    // the operator could add a class, so that one new person looks like many.
     DifferencingGuard all = new DifferencingGuard(home, data);
     Dataset cohort = all.choose(labelled(data));
     List<DifferencingGuard> ofRun = guards(run, data);

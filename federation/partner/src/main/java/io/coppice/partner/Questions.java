@@ -122,7 +122,8 @@ final class Questions {
             "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
       }
       Terms terms = consent.state().terms();
-      // A custom trainer always starts from weights that the operator supplies, so it needs trust.
+      // A custom trainer always starts from the operator's weights, so the owner is asked whether
+      // it trusts the operator with them.
       boolean trusts = hasTrainer || terms.trustsRecipes();
       if (!isYes(
           new Question.Participation(
@@ -252,7 +253,8 @@ final class Questions {
         yes -> {
           if (yes) {
             agree(partners, former);
-          } else if (!home.sets().isAgreed(partners)) { // another process may have stored consent
+          } else if (!home.sets().isAgreed(partners)) {
+            // Store the refusal, unless the owner has meanwhile consented in another process.
             consent.remember(Word.NO, partners);
           }
         });
@@ -263,7 +265,9 @@ final class Questions {
         List.of(Subject.KEEPERS, keepers),
         new Question.Keepers(run.id(), names(keepers)),
         yes -> {
-          if (!home.sets().toKeepers(keepers).orElse(false)) { // keep consent from another process
+          // Store the answer, unless the owner has meanwhile accepted these keepers in another
+          // process.
+          if (!home.sets().toKeepers(keepers).orElse(false)) {
             consent.remember(yes ? Word.RELY : Word.DISTRUST, keepers);
           }
         });

@@ -66,8 +66,9 @@ public final class Mapping {
 
   /**
    * Parses and removes the mapping's keys from a YAML document. It reads the text of the nodes,
-   * because YAML would turn {@code no} into false and {@code 010} into 8. Its keys may repeat, so
-   * that an owner can append the line that a message shows.
+   * because YAML would turn {@code no} into false and {@code 010} into 8. A key such as {@code
+   * columns} may occur more than once, so that an owner can paste a suggested fix at the end of the
+   * file.
    */
   static Mapping takeFrom(MappingNode document, Path file) {
     Mapping found = new Mapping(file, false);
@@ -90,7 +91,9 @@ public final class Mapping {
             (value instanceof SequenceNode list ? list.getValue() : List.of(value))
                 .forEach(title -> found.missing.add(found.text(key, title)));
         default -> {
-          if (!others.add(key)) { // a second 'ignore' would expose the columns that the first hides
+          // Other keys must not repeat. A second 'ignore' list would replace the first, and runs
+          // could then read columns that the owner had excluded.
+          if (!others.add(key)) {
             throw found.wrong(
                 entry.getKeyNode(), "'%s' occurs twice; merge the two into one line.", key);
           }
@@ -215,7 +218,8 @@ public final class Mapping {
         table.notes().add("%s is declared missing, so it is treated as empty in every row.", name);
       }
     }
-    // An entry without a column may be for another export, such as the rows to predict.
+    // A rename's source column may be absent, because the rename may be meant for another file.
+    // Training data must then still have a column with the target name.
     columns.forEach(
         (title, name) -> {
           if (!isForNewRows && renamed.stream().noneMatch(c -> c.title().equalsIgnoreCase(title))) {

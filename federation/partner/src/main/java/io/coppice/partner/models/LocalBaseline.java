@@ -117,7 +117,9 @@ public final class LocalBaseline {
           takeNews();
         }
       } finally {
-        personal.renew(); // must forget deleted rows even while Kafka is unreachable
+        // Renew the personalised models even if Kafka is unreachable, because they may have been
+        // trained on rows that the owner has since deleted.
+        personal.renew();
       }
     } catch (CancellationException _) {
       // The partner was closed, or has no data any more.
@@ -223,7 +225,8 @@ public final class LocalBaseline {
     String name =
         new ModelChoice(store, series, train, test.orElse(train), test.isPresent(), once)
             .offer(common);
-    // For models that can be ensembled, PersonalModels makes the comparison with training alone.
+    // Compare the federated model with one trained only on this partner's data. For a model that
+    // can be ensembled, PersonalModels does that when it builds the ensemble.
     if (initial.isPresent() && common.json().has("own")) {
       compare(run, common, initial.get(), train, test);
       common.writeBeside(store.file(name));

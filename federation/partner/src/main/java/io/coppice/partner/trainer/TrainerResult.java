@@ -126,9 +126,9 @@ public final class TrainerResult {
   }
 
   /**
-   * Whether the runs should be read from the log again. A change in the {@link Activity} triggers
-   * that. New log records arrive in every round, so they trigger it only when the activity would
-   * not show a run's end.
+   * Whether the runs should be read from the log again. True if the active or refused runs have
+   * changed. New log records arrive in every round, so they count only while the partner waits for
+   * a run that its agent is not training.
    */
   private boolean hasNews() {
     Set<String> training = partner.agent.activeRunIds();
@@ -160,7 +160,8 @@ public final class TrainerResult {
       return false;
     }
     if (weights.isPresent()) {
-      failure.ifPresent(this::sayOnce); // without weights, the failure is thrown instead
+      // Report an earlier failure here, because it is thrown only if no run delivers weights.
+      failure.ifPresent(this::sayOnce);
     }
     List<RunState> open = log.states(runs.stream().filter(this::isActive).toList());
     List<RunState> needing = open.stream().filter(this::needsPartner).toList();
