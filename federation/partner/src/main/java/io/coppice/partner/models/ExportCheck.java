@@ -7,6 +7,7 @@ import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.Dataset;
+import io.coppice.data.source.Split;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
@@ -39,8 +40,8 @@ record ExportCheck(PartnerHome home, String series) {
    * Why an export is suspect.
    *
    * @param text a sentence for the owner
-   * @param isOfColumn whether a feature has changed. That changes the {@link RowHashes}, so rows
-   *     look erased although they are not
+   * @param isOfColumn whether a feature of the training data has changed. That changes the {@link
+   *     RowHashes}, so rows look erased although they are not
    * @param mayBeRepair whether the error has clearly fallen, as if the reference had been damaged
    */
   record Doubt(String text, boolean isOfColumn, boolean mayBeRepair) {}
@@ -62,12 +63,12 @@ record ExportCheck(PartnerHome home, String series) {
       String text = "They cannot be compared with earlier ones, because a file in %s is damaged.";
       return Optional.of(new Doubt(text.formatted(directory()), false, false));
     }
-    return change("training", figures(judge, train), reference.train)
-        .or(() -> test.flatMap(data -> change("test", figures(judge, data), reference.test)));
+    return change(Split.TRAIN, figures(judge, train), reference.train)
+        .or(() -> test.flatMap(data -> change(Split.TEST, figures(judge, data), reference.test)));
   }
 
   private static Optional<Doubt> change(
-      String part, List<ExportFigure> figures, List<ExportFigure> reference) {
+      Split part, List<ExportFigure> figures, List<ExportFigure> reference) {
     record Change(ExportFigure now, ExportFigure earlier) {}
     List<Change> changes =
         figures.stream()
@@ -85,12 +86,13 @@ record ExportCheck(PartnerHome home, String series) {
     String text =
         "In your %s data, %s.%s"
             .formatted(
-                part,
+                part == Split.TRAIN ? "training" : "test",
                 first.now.changeFrom(first.earlier),
                 mayBeRepair
                     ? " The common model fits them better now, so your earlier rows may have been the wrong ones."
                     : "");
-    return Optional.of(new Doubt(text, first.now.kind().describesColumn(), mayBeRepair));
+    boolean isOfColumn = part == Split.TRAIN && first.now.kind().describesColumn();
+    return Optional.of(new Doubt(text, isOfColumn, mayBeRepair));
   }
 
   /**
@@ -117,8 +119,8 @@ record ExportCheck(PartnerHome home, String series) {
                 .toList(),
             test.map(data -> figures(model, data)).orElse(List.of()));
     Files.createDirectories(directory());
-    WholeFile.delete(
-        figuresFile()); // after a crash, old figures must not stand beside the new model
+    // After a crash, the old figures must not be compared under the new model.
+    WholeFile.delete(figuresFile());
     common.write(modelFile());
     WholeFile.writeSecret(figuresFile(), JSON.writeValueAsBytes(reference));
   }

@@ -158,6 +158,15 @@ class ExportCheckTest {
   }
 
   @Test
+  void anotherUnitInTheTestDataExcusesNoMissingTrainingRows() throws IOException {
+    check().passed(common(), export(), Optional.of(export()));
+    Dataset otherRows = export();
+    ageFactor = 12;
+    assertThat(check().doubt(otherRows, Optional.of(export())).orElseThrow().isOfColumn())
+        .isFalse();
+  }
+
+  @Test
   void aDamagedReferenceLetsNothingPassUntilTheOwnerAccepts() throws IOException {
     nextExport();
     Files.writeString(directory.resolve("home/references/s/figures.json"), "{}");
