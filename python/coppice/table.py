@@ -12,6 +12,7 @@ from coppice.trainer import Floats, Record
 
 MIN_PEOPLE = 5
 MISSING = {"", "?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!"}
+BOOLEANS = {"false": 0, "true": 1}
 NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?")
 
 
@@ -53,7 +54,6 @@ def encode(table: Table, definition: Record, among: Sequence[int] | None = None)
     for column in columns:
         if (cells := table.cells.get(_text(column["name"]))) is None:
             raise ValueError(f"your table has no column {column['name']}")
-        cells = ["" if cell.lower() in MISSING else cell for cell in cells]
         inputs += (_words if column["kind"] == "CATEGORY" else _numbers)(cells, column, among)
     return np.stack(inputs, 1).astype(np.float32)
 
@@ -82,13 +82,15 @@ def _folded(word: str) -> str:
 
 
 def _tell(column: Record, cells: list[str], unknown: Any, what: str) -> None:
-    if odd := [cell for cell, is_unknown in zip(cells, unknown, strict=True) if cell and is_unknown]:
+    if odd := [cell for cell, is_odd in zip(cells, unknown, strict=True) if is_odd and cell.lower() not in MISSING]:
         print(f"{column['name']}: {len(odd)} cells, such as {odd[0]!r}, {what}.", flush=True)
 
 
 def _words(cells: list[str], column: Record, among: Sequence[int] | None) -> list[Any]:
     listed = [(unicodedata.normalize("NFC", word), i) for i, word in enumerate(column["values"])][::-1]
     exact, folded, other = dict(listed), {_folded(word): i for word, i in listed}, len(listed)
+    if BOOLEANS.keys() <= folded.keys():  # PostgreSQL writes t and f
+        folded = {"t": folded["true"], "f": folded["false"], **folded}
     found = np.array([exact.get(cell, folded.get(_folded(cell), other)) for cell in cells], int)
     if among is None:
         _tell(column, cells, found == other, "are unknown to the run and count as 'other'")
@@ -101,7 +103,8 @@ def _words(cells: list[str], column: Record, among: Sequence[int] | None) -> lis
 
 
 def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> list[Any]:
-    values = np.array([float(cell) if NUMBER.fullmatch(cell) else np.nan for cell in cells], np.float32)
+    values = np.array(
+        [float(cell) if NUMBER.fullmatch(cell) else BOOLEANS.get(cell.lower(), np.nan) for cell in cells], np.float32)
     values[np.isinf(values)] = np.nan
     gaps = np.array(column.get("gaps", []), np.float32)
     if among is None:
