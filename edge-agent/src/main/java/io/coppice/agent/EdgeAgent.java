@@ -15,11 +15,11 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.SharedLedger;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.Blinder;
-import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.StartModel;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
+import io.coppice.run.RoundingCheck;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
@@ -31,7 +31,6 @@ import io.coppice.schemas.Basis;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RunContext;
-import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.PublicKeys;
 import io.coppice.service.RestartingWorker;
@@ -457,22 +456,18 @@ public final class EdgeAgent extends RestartingWorker.Work {
     PrivateKey key = identity.key().pair().getPrivate();
     RunModel model = follower.model().orElseThrow();
     UpdateEncoder encoder = new UpdateEncoder(run, identity.agentId(), view.basis(model), key);
+    ClientUpdate sorted = update.inLogOrder(run, model.mask());
     if (!run.isPrivate()) {
-      return encoder.open(update, costs.stated(update.trainSeconds()));
+      return encoder.open(sorted, costs.stated(update.trainSeconds()));
     }
-    if (update.values() instanceof Values.Mean mean) {
-      long clipped =
-          FixedPoint.of(run, update.round(), ShardKind.DELTA).clipped(run, mean.floats());
-      if (clipped > 0) { // logged but never published, because the count depends on the data
-        LOG.warn(
-            "Round {}: {} of {} changes were clipped; a larger privacy.range avoids that.",
-            update.round(),
-            clipped,
-            mean.size());
-      }
+    if (update.values() instanceof Values.Mean mean
+        && !run.hasDifferentialPrivacy()
+        && update.round() < run.trainingRounds()) {
+      RoundingCheck.clipping(run, update.round(), model.mask(), mean.floats())
+          .ifPresent(warning -> LOG.warn(warning.text()));
     }
     return encoder.blinded(
-        update,
+        sorted,
         new Blinder(run, view.roundKeepers(), update.round(), identity.agentId()),
         StartModel.digest(model.published(), model.parameters()));
   }

@@ -16,7 +16,8 @@ import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 
 /**
- * Turns an agent's updates into signed records.
+ * Turns an agent's updates into signed records. They must be {@linkplain ClientUpdate#inLogOrder in
+ * the order of the log}.
  *
  * @param basis what the updates were computed from
  */
@@ -35,11 +36,12 @@ record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey k
     return records(
         update,
         statement,
-        (kind, _, from, count) ->
+        (kind, shard, from, count) ->
             switch (values(update, kind)) {
               case Values.Sum sum -> sum.encode(from, count);
               case Values.Mean mean ->
-                  LogTensors.encode(run.encoding(kind), update.round(), mean.floats(), from, count);
+                  LogTensors.encode(
+                      run.encoding(kind, shard), update.round(), mean.floats(), from, count);
             });
   }
 
@@ -75,7 +77,9 @@ record UpdateEncoder(TrainingPlan run, String agentId, Basis basis, PrivateKey k
       ClientUpdate update, UpdateSubmitted statement, UpdateRecords.Encoder encoder) {
     UpdateShape shape =
         new UpdateShape(
-            run.shards(), update.values().size(), update.upload().map(all -> all.length).orElse(0));
+            run.shards(ShardKind.DELTA),
+            update.values().size(),
+            update.upload().map(all -> all.length).orElse(0));
     return UpdateRecords.of(run, shape, statement, encoder, key);
   }
 

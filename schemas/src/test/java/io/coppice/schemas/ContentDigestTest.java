@@ -139,7 +139,8 @@ class ContentDigestTest {
             ByteBuffer.allocate(0),
             List.of(),
             null,
-            null);
+            null,
+            0);
     assertThat(HexFormat.of().formatHex(ContentDigest.of("demo", closed).array()))
         .isEqualTo("0a2b81d6751d2addb468537ad3cf4d7d920cf443c6b82bbb74a7f5ced7b73ab9");
   }

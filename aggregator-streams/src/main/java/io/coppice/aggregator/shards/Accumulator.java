@@ -36,7 +36,9 @@ final class Accumulator {
     this.sum = ShardSum.of(kind, values, encoding);
   }
 
-  /** The empty sum of a shard of a dropped round. */
+  /**
+   * The empty sum of a shard of a dropped round. Such runs have noise, and thus no precise shards.
+   */
   static Accumulator of(DroppedSum dropped, int shard) {
     int values = new Shards(dropped.getShardValues()).length(dropped.getValues(), shard);
     return new Accumulator(ShardKind.DELTA, values, TensorEncoding.INT32);
@@ -64,8 +66,8 @@ final class Accumulator {
     return size;
   }
 
-  ByteBuffer result(RoundClosed closed) {
-    return sum.result(closed);
+  ByteBuffer result(RoundClosed closed, int shard) {
+    return sum.result(closed, shard);
   }
 
   boolean isVoid(RoundClosed closed) {

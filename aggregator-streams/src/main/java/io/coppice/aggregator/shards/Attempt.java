@@ -18,7 +18,7 @@ final class Attempt {
   private final Reference claims;
   private final int expectedShards;
   private final NavigableMap<ShardId, Summand> summands = new TreeMap<>();
-  private int int16Shards;
+  private final NavigableMap<ShardId, TensorEncoding> encodings = new TreeMap<>();
 
   /**
    * The submission's verified signature, if a shard carried a copy. Null after a restart; the
@@ -52,7 +52,7 @@ final class Attempt {
 
   void add(Summand summand, TensorEncoding encoding) {
     summands.put(summand.shard(), summand);
-    int16Shards += encoding == TensorEncoding.INT16 ? 1 : 0;
+    encodings.put(summand.shard(), encoding);
   }
 
   void addValid(SignatureCopy copy) {
@@ -86,7 +86,7 @@ final class Attempt {
         claims.getBlinded(),
         squares(),
         claims.getExact(),
-        int16Shards,
+        List.copyOf(encodings.values()),
         signature);
   }
 

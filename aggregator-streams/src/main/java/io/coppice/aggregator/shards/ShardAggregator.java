@@ -292,7 +292,7 @@ public final class ShardAggregator extends TaskProcessor {
             ShardValues.isBlinded(shard.getEncoding()),
             0.0,
             ShardValues.isExact(shard),
-            0,
+            List.of(),
             null);
     tell(CHECKS, shard.getRunId(), checked, message.timestamp());
   }
@@ -342,7 +342,7 @@ public final class ShardAggregator extends TaskProcessor {
    */
   private void checkRecordSize(RoundClosed closed) throws UnusableRecordException {
     Accumulator zeros = Accumulator.of(closed.getDropped(), 0);
-    if (zeros.result(closed).remaining() > setup.maxValueBytes()) {
+    if (zeros.result(closed, 0).remaining() > setup.maxValueBytes()) {
       throw unusable(RejectReason.WRONG_SHAPE, "%d values fit no record.", zeros.size());
     }
   }
@@ -536,9 +536,9 @@ public final class ShardAggregator extends TaskProcessor {
             list.getKind() == ShardKind.DELTA
                 ? closed.getDeltaShards()
                 : closed.getImportanceShards(),
-            LogTensors.aggregateEncoding(closed.getEncoding(), list.getKind()),
+            LogTensors.aggregateEncoding(closed, list.getKind(), list.getShard()),
             sum.size(),
-            sum.result(closed),
+            sum.result(closed, list.getShard()),
             ModelRules.totalWeight(closed),
             isListApart ? List.of() : list.getContributions(),
             ByteBuffer.allocate(0),

@@ -72,7 +72,8 @@ class RunMetersTest {
             ByteBuffer.allocate(0),
             List.of(),
             null,
-            null));
+            null,
+            0));
   }
 
   private double gauge(String name) {

@@ -565,7 +565,7 @@ class RoundCoordinatorTest {
             false,
             0.0,
             false,
-            0,
+            List.of(),
             null));
   }
 

@@ -271,7 +271,8 @@ class ShardAggregatorTest {
     send(blinded(update("b", 0, 20, values(2)).shards.get(1), TensorEncoding.INT32));
     restart(ShardAggregator.DEFAULT_ROOM);
     send(blinded(mixed.shards.get(4), TensorEncoding.INT32));
-    assertThat(task.forwarded(UpdateChecked.class).getFirst().getInt16Shards()).isOne();
+    assertThat(task.forwarded(UpdateChecked.class).getFirst().getEncodings())
+        .containsExactly(TensorEncoding.INT16, TensorEncoding.INT32);
   }
 
   private static UpdateShard blinded(UpdateShard shard, TensorEncoding encoding) {
@@ -573,7 +574,8 @@ class ShardAggregatorTest {
             ByteBuffer.allocate(0),
             List.of(),
             dropped,
-            null);
+            null,
+            0);
     closed.setUnblindings(unblindings);
     closed.setDigest(ContentDigest.of(RUN, closed));
     byte[] value = serdes.closes.serialize("closes", new LedgerEntry(RUN, closed));

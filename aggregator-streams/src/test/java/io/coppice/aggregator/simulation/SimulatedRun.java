@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.protocol.LogTensors;
@@ -21,10 +23,12 @@ import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.StartModel;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -34,6 +38,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
+import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.CostCoefficients;
@@ -47,6 +52,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
@@ -135,6 +141,16 @@ final class SimulatedRun {
     HONEST.forEach(id -> duties.put(id, new AgentDuty(run, id)));
     this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
     this.decider = MaskPolicy.named(definition.getPruning().getPolicy()).begin(run);
+    if (definition.getModel() != null) {
+      int partitions = log.partitions(Topic.MODELS);
+      for (CheckpointShard shard : InitialModel.toLog(run, ownWeights(), partitions)) {
+        log.write(
+            Topic.MODELS,
+            run.partitionOf(shard.getShard(), partitions),
+            LogKeys.checkpoint(run.id(), shard.getShard()).getBytes(UTF_8),
+            SimulatedLog.encode(Topic.MODELS, shard));
+      }
+    }
     log.write(Topic.RUNS, run.id(), definition);
   }
 
@@ -154,7 +170,7 @@ final class SimulatedRun {
     if (random.nextInt(3) == 0) {
       run.getParticipation().setExpectedAgents(RunDefinition.LARGE_AGENTS);
     }
-    switch (random.nextInt(5)) {
+    switch (random.nextInt(6)) {
       case 0 -> run.getParticipation().setParticipants(2);
       case 1 -> run.getTraining().setClip(true);
       case 2 -> {
@@ -162,6 +178,12 @@ final class SimulatedRun {
         run.setInitialPruning(AggregatorDriver.initialPruning());
       }
       case 3 -> makeTable(run);
+      case 4 -> {
+        makeOwnNetwork(run);
+        run.getEncoding().setDelta(TensorEncoding.BFLOAT16);
+        run.getEncoding().setAggregate(TensorEncoding.BFLOAT16);
+        run.getEncoding().setBits(8);
+      }
       default -> {}
     }
     if (run.getPruning().getPolicy().equals("prunefl") && random.nextBoolean()) {
@@ -182,13 +204,32 @@ final class SimulatedRun {
     run.getPruning().setReconfigureEvery(2);
   }
 
+  /** Its variances fill two precise shards. */
+  private static void makeOwnNetwork(TrainingRun.Builder run) {
+    ParameterLayout layout =
+        ParameterLayout.builder()
+            .weight("fc1", List.of(2, 4))
+            .add("norm", ParameterTensor.Role.RUNNING_VARIANCE, List.of(5), false)
+            .build();
+    run.setModel(ImportedNetwork.toLog(layout, ownWeights()));
+  }
+
+  private static float[] ownWeights() {
+    return new float[] {1, -2, 3, -4, 5, -6, 7, -8, 1, 1, 0.001f, 0.001f, 0};
+  }
+
   private static TrainingRun makePrivate(TrainingRun.Builder builder, Random random) {
     SortedMap<String, ByteBuffer> agents = new TreeMap<>();
     Stream.concat(HONEST.stream(), Stream.of(HOSTILE)).forEach(id -> agents.put(id, publicKey(id)));
+    boolean isNoisy = random.nextBoolean();
+    if (!isNoisy && random.nextBoolean()) {
+      makeOwnNetwork(builder);
+    }
     TrainingRun run =
         new Partners(SimulatedRun::key, PARTNERS).makePrivate(builder, agents).build();
     run.getParticipation().setExpectedAgents(HONEST.size());
-    if (random.nextBoolean()) {
+    run.getEncoding().setBits(run.getModel() == null ? 0 : 8);
+    if (isNoisy) {
       Partners.withNoise(run, 8).getPrivacy().setPatienceMillis(2 * AggregatorDriver.DEADLINE);
     }
     run.getParticipation().setQuorum(run.getPrivacy().getQuorum());
@@ -288,7 +329,7 @@ final class SimulatedRun {
     if (!hasSentMask) {
       hasSentMask = true;
       fold.onMask(publish(mask(run.firstRound(), MaskOrigin.INITIAL, Mask.full(run.layout()))));
-      fold.restore(run.firstRound(), 0, run.initialParameters());
+      fold.restore(run.firstRound(), 0, InitialModel.of(log, run));
     } else if (folded != null && fold.maskVersion() < run.maskVersionIn(fold.nextRound())) {
       fold.onMask(publish(nextMask()));
     }
@@ -472,9 +513,9 @@ final class SimulatedRun {
       values[i] = 0.01f * (kind == ShardKind.DELTA ? random.nextFloat(-1, 1) : random.nextFloat());
     }
     if (!run.isPrivate()) {
-      return LogTensors.encoding(run.encoding(kind)).encode(values, 0, count);
+      return LogTensors.encoding(run.encoding(kind, shard)).encode(values, 0, count);
     }
-    FixedPoint numbers = FixedPoint.of(run, fold.nextRound(), kind);
+    FixedPoint numbers = FixedPoint.of(run, fold.nextRound(), kind, shard);
     IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
     sum.add(numbers.encode(run, values, 0, count, random.nextLong()));
     state.roundKeepers().forEach(keeper -> sum.add(pad(agentId, keeper, kind, shard, count)));
@@ -482,7 +523,7 @@ final class SimulatedRun {
   }
 
   private ByteBuffer unblinding(String keeper, ShardKind kind, int shard, int count) {
-    IntegerSum sum = new IntegerSum(count, bytesPerValue(kind));
+    IntegerSum sum = new IntegerSum(count, bytesPerValue(kind, shard));
     state.named().map(ContributorsNamed::getContributors).orElse(List.of()).stream()
         .map(contributor -> pad(contributor.getAgentId(), keeper, kind, shard, count))
         .forEach(sum::subtract);
@@ -490,13 +531,13 @@ final class SimulatedRun {
   }
 
   private ByteBuffer pad(String agentId, String keeper, ShardKind kind, int shard, int count) {
-    byte[] pad = new byte[count * bytesPerValue(kind)];
+    byte[] pad = new byte[count * bytesPerValue(kind, shard)];
     new Random(List.of(agentId, keeper, kind.name(), shard).hashCode()).nextBytes(pad);
     return ByteBuffer.wrap(pad);
   }
 
-  private int bytesPerValue(ShardKind kind) {
-    return FixedPoint.of(run, fold.nextRound(), kind).bytesPerValue();
+  private int bytesPerValue(ShardKind kind, int shard) {
+    return FixedPoint.of(run, fold.nextRound(), kind, shard).bytesPerValue();
   }
 
   boolean isFinished() {

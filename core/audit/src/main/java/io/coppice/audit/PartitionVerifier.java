@@ -137,7 +137,7 @@ final class PartitionVerifier implements AutoCloseable {
 
   private List<Recomputed> read(Topic topic, ShardKind kind, RoundEvidence round) {
     List<Recomputed> found = new ArrayList<>();
-    int count = own.count(run.shards().count(round.shape().values(kind)));
+    int count = own.count(run.shards(kind).count(round.shape().values(kind)));
     for (int i = 0; i < count; i++) {
       Optional<LogRecord> next = cursor(topic).peek();
       if (next.isEmpty()) {
@@ -152,7 +152,7 @@ final class PartitionVerifier implements AutoCloseable {
       AggregateShard aggregate = PeekingCursor.value(next.get(), AggregateShard.class);
       check(next.get(), aggregate, kind, own.get(i), round);
       List<Contribution> contributions = contributions(next.get(), aggregate, round);
-      ShardSum sum = ShardSum.of(kind, aggregate.getValueCount(), run.encoding(kind));
+      ShardSum sum = ShardSum.of(kind, aggregate.getValueCount(), run.encoding(kind, own.get(i)));
       found.add(new Recomputed(next.get(), aggregate, contributions, sum));
       cursor(topic).next();
     }
@@ -186,7 +186,7 @@ final class PartitionVerifier implements AutoCloseable {
     }
     Violation.throwIf(
         record, ModelRules.aggregate(run, round.closed(), round.shape().values(kind), aggregate));
-    if (aggregate.getEncoding() != run.aggregateEncoding(kind)) {
+    if (aggregate.getEncoding() != run.aggregateEncoding(kind, shard)) {
       throw Violation.at(record, "encoding", "The round has another encoding.");
     }
   }
@@ -285,7 +285,7 @@ final class PartitionVerifier implements AutoCloseable {
       throw Violation.at(record, "signed", "The copy of the signature is not valid.");
     }
     Encoding encoding = LogTensors.encoding(update.getEncoding());
-    TensorEncoding due = run.encoding(aggregate.getKind());
+    TensorEncoding due = run.encoding(aggregate.getKind(), aggregate.getShard());
     if (ShardValues.isBlinded(due)
         ? update.getEncoding() != due
         : ShardValues.isBlinded(update.getEncoding())) {
@@ -343,7 +343,8 @@ final class PartitionVerifier implements AutoCloseable {
 
   private static void compare(RoundEvidence round, Recomputed recomputed) {
     AggregateShard aggregate = recomputed.aggregate;
-    int differs = recomputed.sum.result(round.closed()).mismatch(aggregate.getValues());
+    int differs =
+        recomputed.sum.result(round.closed(), aggregate.getShard()).mismatch(aggregate.getValues());
     if (differs >= 0) {
       throw Violation.at(
           recomputed.record,

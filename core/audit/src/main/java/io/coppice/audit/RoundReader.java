@@ -12,6 +12,7 @@ import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
@@ -91,9 +92,10 @@ public final class RoundReader implements AutoCloseable {
     if (mask == null || mask.getVersion() != closed.getMaskVersion()) {
       return ends("the mask of round " + round + " is not in the log");
     }
-    Optional<List<AggregateShard>> delta = shards(deltas, round, mask.getActiveParameters());
+    Optional<List<AggregateShard>> delta =
+        shards(ShardKind.DELTA, round, mask.getActiveParameters());
     Optional<List<AggregateShard>> upload =
-        shards(uploads, round, run.uploadValues(closed.getRound()));
+        shards(ShardKind.IMPORTANCE, round, run.uploadValues(closed.getRound()));
     if (delta.isEmpty() || upload.isEmpty()) {
       return ends("the aggregate of round " + round + " is not complete");
     }
@@ -127,10 +129,10 @@ public final class RoundReader implements AutoCloseable {
   }
 
   /** The shards of a vector. Every partition holds them in ascending order. */
-  private Optional<List<AggregateShard>> shards(
-      List<PeekingCursor> partitions, int round, int values) {
+  private Optional<List<AggregateShard>> shards(ShardKind kind, int round, int values) {
+    List<PeekingCursor> partitions = kind == ShardKind.DELTA ? deltas : uploads;
     List<AggregateShard> shards = new ArrayList<>();
-    for (int s = 0; s < run.shards().count(values); s++) {
+    for (int s = 0; s < run.shards(kind).count(values); s++) {
       PeekingCursor partition = partitions.get(run.partitionOf(s, partitions.size()));
       int shard = s;
       while (partition
@@ -139,7 +141,7 @@ public final class RoundReader implements AutoCloseable {
           .isPresent()) {
         partition.next();
       }
-      int length = run.shards().length(values, s);
+      int length = run.shards(kind).length(values, s);
       Optional<AggregateShard> found =
           partition
               .peek(AggregateShard.class)

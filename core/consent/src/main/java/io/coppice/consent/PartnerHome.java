@@ -83,6 +83,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The file with the answer on whether the operator may choose any training settings. */
   public static final String ANY_RECIPE = "any-recipe.json";
 
+  /** The file with the owner's consent to training with its own loop. */
+  public static final String OWN_LOOP = "own-loop.json";
+
+  /** The file with the names of the network's buffers that the owner has agreed to send. */
+  public static final String BUFFERS = "buffers.txt";
+
   /**
    * The file in which the owner confirms that the rows describe no people. It holds false while the
    * confirmation is pending.

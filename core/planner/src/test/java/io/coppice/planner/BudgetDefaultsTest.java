@@ -161,7 +161,7 @@ class BudgetDefaultsTest {
                   one.getPrivacy().setEpsilon(i % 2 == 0 ? 1.0 : null);
                   one.getPrivacy().setStatisticsEpsilon(1.0);
                   EarlierRound from = new EarlierRound("%064d".formatted(i + 1), 0, null);
-                  one.setModel(new ModelDefinition(List.of(), null, from, true));
+                  one.setModel(new ModelDefinition(List.of(), null, from, true, List.of()));
                   return TestRecords.withLayout(one, run.layout());
                 })
             .toList();

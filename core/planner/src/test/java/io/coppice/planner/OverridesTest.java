@@ -205,9 +205,10 @@ class OverridesTest {
 
   @Test
   void runningStatisticsAreNeverQuantised() {
-    assertThat(run("model: {network: resnet18}").getEncoding().getBits()).isZero();
-    assertThatThrownBy(() -> run("{model: {network: resnet18}, encoding: {bits: 8}}"))
-        .hasMessageContaining("it must be 0 with batch norm");
+    TrainingPlan run = TrainingPlan.of(run("model: {network: resnet18}"), 0);
+    assertThat(run.preciseValues()).isEqualTo(9600);
+    assertThat(run.encoding(ShardKind.DELTA, 0)).isEqualTo(TensorEncoding.FLOAT32);
+    assertThat(run.encoding(ShardKind.DELTA, 1)).isEqualTo(TensorEncoding.INT8);
   }
 
   @Test

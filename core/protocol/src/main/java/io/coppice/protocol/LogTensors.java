@@ -9,6 +9,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.schemas.LayerMask;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TensorLayout;
@@ -30,7 +31,7 @@ public final class LogTensors {
       case INT8 -> Encoding.INT8;
       case INT16 -> Encoding.INT16;
       case INT32 -> Encoding.INT32;
-      case INT64 -> Encoding.INT64;
+      case INT64, FIXED64 -> Encoding.INT64;
     };
   }
 
@@ -44,6 +45,13 @@ public final class LogTensors {
     return ofRound == TensorEncoding.INT8 && kind != ShardKind.DELTA
         ? TensorEncoding.FLOAT32
         : ofRound;
+  }
+
+  /** The encoding of one shard of a round's aggregate. */
+  public static TensorEncoding aggregateEncoding(RoundClosed closed, ShardKind kind, int shard) {
+    return kind == ShardKind.DELTA && shard < closed.getPreciseShards()
+        ? TensorEncoding.FLOAT32
+        : aggregateEncoding(closed.getEncoding(), kind);
   }
 
   /**

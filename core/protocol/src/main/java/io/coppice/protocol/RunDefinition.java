@@ -5,6 +5,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import io.coppice.common.Buffers;
 import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.Shards;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DecisionSchedule;
@@ -77,12 +78,19 @@ public class RunDefinition {
    */
   private static final double WIDEST_INT16_SUM = 512;
 
+  /** With 16 bits, this unit fits 32 agents and the default range of own loops. */
+  private static final double COARSEST_UNIT = 0x1p-7;
+
+  /** A longer vector of unknown purpose is probably a whole network, or a constant table. */
+  private static final int MAX_PRECISE_VECTOR = 65_536;
+
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
 
   private final TrainingRun definition;
   private final long since;
   private final ParameterLayout layout;
+  private final int preciseValues;
 
   /** Caches {@link #digestBytes}; null until first needed. */
   private volatile ByteBuffer digest;
@@ -104,6 +112,11 @@ public class RunDefinition {
     this.definition = RecordCopies.of(run);
     this.since = since;
     this.layout = layout;
+    this.preciseValues =
+        layout.tensors().stream()
+            .filter(tensor -> isPrecise(run, tensor))
+            .mapToInt(ParameterTensor::size)
+            .sum();
   }
 
   /**
@@ -179,7 +192,7 @@ public class RunDefinition {
     long index = (long) round - definition.getRounds() + last.size();
     int delta =
         index >= 0 && index < last.size() ? last.get((int) index) : mask.getActiveParameters();
-    return new UpdateShape(shards(), delta, uploadValues(round));
+    return new UpdateShape(shards(ShardKind.DELTA), delta, uploadValues(round));
   }
 
   /** The length of the longest delta or upload in any round. */
@@ -187,6 +200,11 @@ public class RunDefinition {
     List<Integer> last = updateRules().getLastLengths();
     int ofModel = last.size() < definition.getRounds() ? layout.size() : 0;
     return last.stream().reduce(Math.max(ofModel, uploadValues(decisions().first())), Math::max);
+  }
+
+  /** The most shards that a delta or an upload has in any round. */
+  public int mostShards() {
+    return shards(ShardKind.DELTA).count(mostValues());
   }
 
   /** The length of a round's upload: any importance, followed by any validation sums. */
@@ -395,7 +413,62 @@ public class RunDefinition {
         .toList();
   }
 
-  /** The encoding of updates. */
+  /**
+   * Whether the run has only the weights of a network, and no noise. Partners may then train with
+   * their own loops, so the run's learning rate and steps say nothing about the size of updates.
+   */
+  public static boolean allowsOwnLoops(TrainingRun run) {
+    ModelDefinition model = run.getModel();
+    return model != null
+        && !model.getBuiltIn()
+        && model.getOnnx() == null
+        && !hasDifferentialPrivacy(run);
+  }
+
+  /** Like {@link #allowsOwnLoops(TrainingRun)}, for this run. */
+  public boolean allowsOwnLoops() {
+    return allowsOwnLoops(definition);
+  }
+
+  /**
+   * Whether a tensor's changes are exempt from quantisation and from {@code privacy.range}. Running
+   * statistics are, because they have the scale of the data. If Coppice does not know the layers,
+   * any short vector may be one.
+   */
+  public boolean isPrecise(ParameterTensor tensor) {
+    return isPrecise(definition, tensor);
+  }
+
+  private static boolean isPrecise(TrainingRun run, ParameterTensor tensor) {
+    boolean mayBeStatistic =
+        !tensor.role().learned()
+            || (allowsOwnLoops(run) && !tensor.prunable() && tensor.size() <= MAX_PRECISE_VECTOR);
+    return mayBeStatistic && !hasDifferentialPrivacy(run) && !hasExactSums(run);
+  }
+
+  /** The number of values in all {@linkplain #isPrecise precise} tensors. */
+  public int preciseValues() {
+    return preciseValues;
+  }
+
+  /**
+   * The coarsest unit that partners accept if the run {@link #allowsOwnLoops}: a power of two that
+   * is at most the learning rate. It has a fixed limit too, because such loops ignore that rate.
+   */
+  public static double coarsestUnit(TrainingRun run) {
+    double rate = run.getTraining().getLearningRate();
+    return Math.min(COARSEST_UNIT, Math.scalb(1.0, Math.getExponent(rate)));
+  }
+
+  /** The encoding of one shard of an update. */
+  public TensorEncoding encoding(ShardKind kind, int shard) {
+    if (shard >= shards(kind).leading()) {
+      return encoding(kind);
+    }
+    return isPrivate() ? TensorEncoding.FIXED64 : TensorEncoding.FLOAT32;
+  }
+
+  /** The encoding of updates, except for precise tensors. */
   public TensorEncoding encoding(ShardKind kind) {
     if (kind != ShardKind.DELTA) {
       return definition.getEncoding().getImportance();
@@ -406,13 +479,21 @@ public class RunDefinition {
     if (!isPrivate()) {
       return aggregateEncoding(kind);
     }
-    double rates = definition.getPrivacy().getRange() / definition.getTraining().getLearningRate();
-    return rates * definition.getTrustedKeys().size() <= WIDEST_INT16_SUM
-        ? TensorEncoding.INT16
-        : TensorEncoding.INT32;
+    double range = definition.getPrivacy().getRange();
+    int agents = definition.getTrustedKeys().size();
+    boolean fits =
+        allowsOwnLoops()
+            ? range * agents * 0x1p-14 <= coarsestUnit(definition)
+            : range / definition.getTraining().getLearningRate() * agents <= WIDEST_INT16_SUM;
+    return fits ? TensorEncoding.INT16 : TensorEncoding.INT32;
   }
 
-  /** The encoding of aggregates. */
+  /** The encoding of one shard of an aggregate. */
+  public TensorEncoding aggregateEncoding(ShardKind kind, int shard) {
+    return shard < shards(kind).leading() ? TensorEncoding.FLOAT32 : aggregateEncoding(kind);
+  }
+
+  /** The encoding of aggregates, except for precise tensors. */
   public TensorEncoding aggregateEncoding(ShardKind kind) {
     TensorEncoding ofRounds =
         definition.getEncoding().getBits() == 8
@@ -421,6 +502,12 @@ public class RunDefinition {
     return LogTensors.aggregateEncoding(ofRounds, kind);
   }
 
+  /** How updates and aggregates are cut. A delta is in {@link DeltaOrder}. */
+  public Shards shards(ShardKind kind) {
+    return new Shards(definition.getShardValues(), kind == ShardKind.DELTA ? preciseValues : 0);
+  }
+
+  /** How checkpoints and uploads are cut. */
   public Shards shards() {
     return new Shards(definition.getShardValues());
   }

@@ -6,6 +6,7 @@ import io.coppice.schemas.ShardKind;
 /**
  * Number of values in an update, and how they are cut into shards.
  *
+ * @param shards how the delta is cut
  * @param deltaValues length of the vector that all readers apply, such as the active parameters
  * @param importanceValues length of the upload for a mask decision; 0 if the round needs none
  */
@@ -16,11 +17,16 @@ public record UpdateShape(Shards shards, int deltaValues, int importanceValues) 
   }
 
   public int importanceShards() {
-    return shards.count(importanceValues);
+    return shards(ShardKind.IMPORTANCE).count(importanceValues);
   }
 
   /** Length of the whole vector of a kind. */
   public int values(ShardKind kind) {
     return kind == ShardKind.DELTA ? deltaValues : importanceValues;
+  }
+
+  /** How the vector of a kind is cut. */
+  public Shards shards(ShardKind kind) {
+    return kind == ShardKind.DELTA ? shards : new Shards(shards.valuesPerShard());
   }
 }

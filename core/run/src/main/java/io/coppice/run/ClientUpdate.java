@@ -1,6 +1,7 @@
 package io.coppice.run;
 
 import io.coppice.common.model.Mask;
+import io.coppice.protocol.DeltaOrder;
 import java.util.Optional;
 
 /**
@@ -43,5 +44,15 @@ public record ClientUpdate(
   /** Seconds since a value of {@link System#nanoTime}. */
   public static double secondsSince(long nanos) {
     return (System.nanoTime() - nanos) / 1e9;
+  }
+
+  /** This update with its values in {@link DeltaOrder}, ready to be cut into shards. */
+  public ClientUpdate inLogOrder(TrainingPlan run, Mask mask) {
+    Values sorted =
+        values instanceof Values.Mean mean
+            ? new Values.Mean(DeltaOrder.toLog(run, mask, mean.floats()))
+            : values;
+    return new ClientUpdate(
+        round, maskVersion, weight, trainLoss, trainSeconds, sorted, upload, proposedMask);
   }
 }

@@ -57,7 +57,8 @@ class LogTensorsTest {
   @Test
   void knowsEveryEncodingOfTheLog() {
     for (TensorEncoding encoding : TensorEncoding.values()) {
-      assertThat(LogTensors.encoding(encoding)).isEqualTo(Encoding.valueOf(encoding.name()));
+      String name = encoding.name().replace("FIXED", "INT");
+      assertThat(LogTensors.encoding(encoding)).isEqualTo(Encoding.valueOf(name));
     }
   }
 }

@@ -90,7 +90,7 @@ public final class TestRecords {
         importance,
         CloseReason.ALL_REPORTED,
         List.of(new Contributor("a", 1L, NONE)),
-        shards.count(mask.activeParameters()),
+        run.shards(ShardKind.DELTA).count(mask.activeParameters()),
         importance ? shards.count(run.layout().size()) : 0,
         TensorEncoding.FLOAT32,
         Instant.EPOCH,
@@ -105,7 +105,8 @@ public final class TestRecords {
         ByteBuffer.allocate(0),
         List.of(),
         null,
-        null);
+        null,
+        run.shards(ShardKind.DELTA).leading());
   }
 
   /** The blocks of an aggregate whose values are all the same. */
@@ -113,7 +114,7 @@ public final class TestRecords {
       TrainingPlan run, ShardKind kind, int round, int maskVersion, int length, float value) {
     float[] values = new float[length];
     java.util.Arrays.fill(values, value);
-    Shards shards = run.shards();
+    Shards shards = run.shards(kind);
     List<AggregateShard> blocks = new ArrayList<>();
     for (int s = 0; s < shards.count(length); s++) {
       int count = shards.length(length, s);

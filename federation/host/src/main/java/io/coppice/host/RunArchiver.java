@@ -183,9 +183,7 @@ public final class RunArchiver {
       for (Topic topic : Topic.ARCHIVED) {
         int partitions = reader.partitions(topic);
         for (int p = 0; p < partitions; p++) {
-          boolean isUsed =
-              PartitionShards.in(run.id(), p, partitions).first()
-                  < run.shards().count(run.mostValues());
+          boolean isUsed = PartitionShards.in(run.id(), p, partitions).first() < run.mostShards();
           cuts.put(
               new TopicPartition(log.cluster().name(topic), p),
               RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived, isUsed)));

@@ -314,6 +314,11 @@ public final class PartnerNode implements AutoCloseable {
         LocalSetup setup = prepare();
         setup.openNoiseQuestion();
         Questions.askNoise(home, approver, setup.owner()::mention);
+        if (trainer.filter(Trainer::hasOwnLoop).isPresent()
+            && setup.consent().state().terms().requiresNoise()) {
+          throw UserError.badInput(
+              "You require differential privacy, which your own loop cannot give: pass loss= instead of train=.");
+        }
         Connection relay = connect(setup, member);
         askForConsent(setup, relay.questions());
         return new PartnerNode(lock, setup, relay);
@@ -364,6 +369,7 @@ public final class PartnerNode implements AutoCloseable {
             "Your own network needs the operator's initial weights. To be asked again, delete %s.",
             home.file(PartnerHome.ANY_NETWORK));
       }
+      trainer.ifPresent(questions::askAbout);
       trainer.ifPresent(_ -> home.forgetData());
     }
   }

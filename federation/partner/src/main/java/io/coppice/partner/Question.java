@@ -139,4 +139,14 @@ public sealed interface Question {
    * @param file the file that describes the whole preprocessing
    */
   record Preprocessing(String run, List<String> changes, Path file) implements Question {}
+
+  /** Does the owner give up the protections that need Coppice's own training loop? */
+  record OwnLoop() implements Question {}
+
+  /**
+   * May these buffers of the owner's network be sent? A buffer can hold whole samples.
+   *
+   * @param names the buffers that the owner has not agreed to yet
+   */
+  record Buffers(List<String> names) implements Question {}
 }

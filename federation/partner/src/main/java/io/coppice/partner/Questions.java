@@ -14,6 +14,7 @@ import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.RunConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
+import io.coppice.partner.trainer.Trainer;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.RunState;
@@ -136,6 +137,32 @@ final class Questions {
     }
     if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
       home.rememberTrust(isYes(new Question.OperatorWeights()));
+    }
+  }
+
+  /**
+   * Asks about the risks of the owner's training code, unless the owner has accepted them before.
+   *
+   * @throws UserError if the owner does not agree, or nobody can answer
+   */
+  void askAbout(Trainer trainer) {
+    if (trainer.hasOwnLoop() && !home.answer(PartnerHome.OWN_LOOP).orElse(false)) {
+      if (!isYes(new Question.OwnLoop())) {
+        throw UserError.failed(
+            "No data were sent. To keep these protections, pass loss= instead of train=.");
+      }
+      home.remember(PartnerHome.OWN_LOOP, true);
+    }
+    List<String> agreed = home.lines(PartnerHome.BUFFERS);
+    List<String> open = trainer.buffers().stream().filter(name -> !agreed.contains(name)).toList();
+    if (!open.isEmpty()) {
+      if (!isYes(new Question.Buffers(open))) {
+        throw UserError.failed("You cannot take part with these buffers. No data were sent.");
+      }
+      home.write(
+          PartnerHome.BUFFERS,
+          "You have agreed to send these buffers. Delete a line to be asked again.",
+          Stream.concat(agreed.stream(), open.stream()));
     }
   }
 

@@ -49,6 +49,8 @@ public final class TerminalApprover implements Approver {
           case Question.Network network -> explain(network);
           case Question.Limit limit -> explain(limit);
           case Question.OperatorWeights _ -> explainWeights();
+          case Question.OwnLoop _ -> explainOwnLoop();
+          case Question.Buffers buffers -> explain(buffers);
           case Question.NewPartners set -> explain(set);
           case Question.Keepers keepers -> explain(keepers);
           case Question.Preprocessing changed -> explain(changed);
@@ -331,6 +333,36 @@ public final class TerminalApprover implements Approver {
           single samples.\
           """);
     return "Do you trust the operator with that?";
+  }
+
+  private String explainOwnLoop() {
+    out.println(
+        """
+
+        Your script trains with its own loop (train=). You lose these protections of loss=:
+          * Coppice cannot add differential privacy, so you only take part in runs without it.
+          * It cannot limit your batches and learning rate. Few or small batches, a large rate, or a
+            sampler that repeats rare samples can make the sum of updates show single samples.
+          * It does not draw your batches in secret. With a fixed seed, comparing two runs can show
+            your update.
+          * It does not leave out rare classes, clip extreme values, or check that inputs are scaled.
+          * It holds back new samples only if your function trains on nothing but the data that it gets.
+        Private runs still encrypt your update, so that only the sum over the partners can be read.\
+        """);
+    return "Do you agree to train with your own loop?";
+  }
+
+  private String explain(Question.Buffers buffers) {
+    out.printf(
+        """
+
+        Your network has buffers that do not belong to batch normalisation: %s.
+        They are averaged like weights, and all partners and the operator can read the average.
+        A buffer that stores inputs or features, such as a queue, then reveals those samples.
+        To keep a buffer on this machine, all partners must register it with persistent=False.
+        """,
+        names(buffers.names()));
+    return "Do you agree to send these buffers?";
   }
 
   private void print(List<Question.KeyCheck.Key> keys) {

@@ -160,7 +160,7 @@ final class WriteChecks {
    * that all partners share.
    */
   private static long largestRecord(RunDefinition run) {
-    long digests = 2 * SHARD_DIGEST_BYTES * run.shards().count(run.mostValues());
+    long digests = 2 * SHARD_DIGEST_BYTES * run.mostShards();
     return Math.clamp(run.largestRecord() + digests, Topic.MIN_RECORD_BYTES, Topic.MAX_RECORD_BYTES)
         - OVERHEAD_BYTES;
   }

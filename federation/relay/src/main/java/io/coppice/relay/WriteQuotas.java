@@ -36,7 +36,7 @@ final class WriteQuotas {
     static Writer of(RunDefinition run, String name) {
       int values = run.mostValues();
       // The other fields of a shard take less than a record counts.
-      long vector = (long) values * Long.BYTES + run.shards().count(values) * 2 * RECORD_BYTES;
+      long vector = (long) values * Long.BYTES + run.mostShards() * 2 * RECORD_BYTES;
       return new Writer(run.id(), name, OTHER_BYTES + UPDATES * 2 * vector); // delta and importance
     }
   }

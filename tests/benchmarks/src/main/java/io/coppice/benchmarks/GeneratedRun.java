@@ -114,7 +114,7 @@ final class GeneratedRun implements AutoCloseable {
   /** Writes all updates of the open round. They stay invisible until {@link #commit}. */
   void write() {
     round++;
-    missingAggregates = run.shards().count(run.layout().size());
+    missingAggregates = run.shards(ShardKind.DELTA).count(run.layout().size());
     float[] delta = run.initialParameters();
     Map<Integer, ByteBuffer> shards = new HashMap<>();
     Encoding encoding = LogTensors.encoding(run.encoding(ShardKind.DELTA));
@@ -186,7 +186,7 @@ final class GeneratedRun implements AutoCloseable {
   }
 
   private void send(UpdateSubmitted submission, UpdateRecords.Encoder encoder) {
-    UpdateShape shape = new UpdateShape(run.shards(), run.layout().size(), 0);
+    UpdateShape shape = new UpdateShape(run.shards(ShardKind.DELTA), run.layout().size(), 0);
     UpdateRecords.of(run, shape, submission, encoder, key.getPrivate()).send(writer, serdes);
   }
 

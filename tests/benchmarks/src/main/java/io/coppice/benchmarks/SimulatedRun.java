@@ -109,7 +109,7 @@ final class SimulatedRun {
       List<ClientUpdate> updates = new ArrayList<>();
       for (ClientWork agent : agents) {
         // Only the work of open runs asks its turn for anything.
-        updates.add(agent.compute(fold.model(), null).orElseThrow());
+        updates.add(agent.compute(fold.model(), null).orElseThrow().inLogOrder(run, fold.mask()));
       }
       RoundClosed closed = closed(round);
       fold.onClosed(closed);
@@ -136,10 +136,10 @@ final class SimulatedRun {
   private void aggregate(RoundClosed closed, ShardKind kind, List<Values> updates) {
     int round = closed.getRound();
     int values = updates.getFirst().size();
-    int shards = run.shards().count(values);
+    int shards = run.shards(kind).count(values);
     for (int shard = 0; shard < shards; shard++) {
-      int count = run.shards().length(values, shard);
-      IntegerSum sum = sum(round, kind, updates, run.shards().from(shard), count);
+      int count = run.shards(kind).length(values, shard);
+      IntegerSum sum = sum(round, kind, updates, shard, count);
       ShardSum total =
           run.hasExactSums() ? new ShardSum.Exact(sum) : new ShardSum.OfNumbers(kind, sum);
       uploadBytes += (long) count * sum.bytesPerValue();
@@ -151,9 +151,9 @@ final class SimulatedRun {
               .setKind(kind)
               .setShard(shard)
               .setShards(shards)
-              .setEncoding(run.aggregateEncoding(kind))
+              .setEncoding(run.aggregateEncoding(kind, shard))
               .setValueCount(count)
-              .setValues(total.result(closed))
+              .setValues(total.result(closed, shard))
               .setTotalWeight(updates.size())
               .setContributions(
                   ModelRules.summands(closed).stream()
@@ -167,8 +167,9 @@ final class SimulatedRun {
   /**
    * What remains of a shard when the pads have cancelled: rounded updates, and each keeper's noise.
    */
-  private IntegerSum sum(int round, ShardKind kind, List<Values> updates, int from, int count) {
-    FixedPoint numbers = FixedPoint.of(run, round, kind);
+  private IntegerSum sum(int round, ShardKind kind, List<Values> updates, int shard, int count) {
+    int from = run.shards(kind).from(shard);
+    FixedPoint numbers = FixedPoint.of(run, round, kind, shard);
     IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
     for (Values update : updates) {
       sum.add(
@@ -204,6 +205,7 @@ final class SimulatedRun {
         .setImportanceShards(run.shape(round, fold.newestMask()).importanceShards())
         .setEncoding(run.aggregateEncoding(ShardKind.DELTA))
         .setUnit(FixedPoint.of(run, round, ShardKind.DELTA).unit())
+        .setPreciseShards(run.shards(ShardKind.DELTA).leading())
         .setClosedAt(Instant.EPOCH)
         .setPreviousDigest(NO_DIGEST)
         .setDigest(NO_DIGEST)

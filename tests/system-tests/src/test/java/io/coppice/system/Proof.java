@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
@@ -25,7 +26,6 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorDefinition;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
@@ -43,6 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -202,7 +203,7 @@ final class Proof {
         sum[i] += weight * values[i];
       }
     }
-    float[] mean = run.isPrivate() ? unblinded(numbers, delta, round) : new float[sum.length];
+    float[] mean = run.isPrivate() ? unblinded(numbers, aggregate, round) : new float[sum.length];
     for (int i = 0; i < sum.length && !run.isPrivate(); i++) {
       mean[i] = (float) (sum[i] / (delta ? totalWeight : 1));
     }
@@ -214,31 +215,32 @@ final class Proof {
   }
 
   private void add(UpdateShard update, long[] sum) {
-    boolean delta = update.getKind() == ShardKind.DELTA;
-    assertThat(update.getEncoding()).isEqualTo(run.encoding(update.getKind()));
+    assertThat(update.getEncoding()).isEqualTo(run.encoding(update.getKind(), update.getShard()));
+    int bits = bits(update.getKind(), update.getShard());
     ByteBuffer values = update.getValues().duplicate().order(ByteOrder.LITTLE_ENDIAN);
     for (int i = 0; i < sum.length; i++) {
-      sum[i] += !delta ? values.getLong() : hasShorts() ? values.getShort() : values.getInt();
+      sum[i] += bits == 64 ? values.getLong() : bits == 16 ? values.getShort() : values.getInt();
     }
     assertThat(values.hasRemaining()).isFalse();
   }
 
-  private boolean hasShorts() {
-    return run.encoding(ShardKind.DELTA) == TensorEncoding.INT16;
+  private int bits(ShardKind kind, int shard) {
+    return Byte.SIZE * (int) LogTensors.encoding(run.encoding(kind, shard)).bytesPerValue();
   }
 
   /** Takes the sums modulo 2^16, 2^32 or 2^64. All are in range, unless a test spoils an update. */
-  private float[] unblinded(long[] numbers, boolean delta, RoundClosed round) {
-    double unit = delta ? round.getUnit() : Math.pow(2, -32);
-    int divisor = delta ? round.getContributors().size() : 1;
+  private float[] unblinded(long[] numbers, AggregateShard aggregate, RoundClosed round) {
+    int bits = bits(aggregate.getKind(), aggregate.getShard());
+    double unit = bits < 64 ? round.getUnit() : Math.pow(2, -32);
+    int divisor = aggregate.getKind() == ShardKind.DELTA ? round.getContributors().size() : 1;
     float[] result = new float[numbers.length];
     long largest = 0;
     for (int i = 0; i < result.length; i++) {
-      long number = !delta ? numbers[i] : hasShorts() ? (short) numbers[i] : (int) numbers[i];
+      long number = bits == 64 ? numbers[i] : bits == 16 ? (short) numbers[i] : (int) numbers[i];
       largest = Math.max(largest, Math.abs(number));
       result[i] = (float) (number * unit / divisor);
     }
-    assertThat(largest).isLessThanOrEqualTo(1L << (!delta ? 62 : hasShorts() ? 14 : 30));
+    assertThat(largest).isLessThanOrEqualTo(1L << (bits - 2));
     return result;
   }
 
@@ -279,12 +281,15 @@ final class Proof {
     float[] usual = new float[run.skipsLongSums() ? 1 : 0];
     for (RoundClosed round : closed.values()) {
       float[] before = parameters.clone();
-      float[] active = joined(round.getRound(), ShardKind.DELTA, mask.activeParameters());
+      float[] active =
+          inLayoutOrder(joined(round.getRound(), ShardKind.DELTA, mask.activeParameters()), mask);
       boolean isStep = round.getRound() >= 0;
-      if (isStep && usual.length > 0 && isTooLong(round.getRound(), active, usual)) {
+      if (isStep && usual.length > 0 && isTooLong(round.getRound(), active, mask, before, usual)) {
         Arrays.fill(active, 0);
       }
       mask.scatterAdd(isStep ? step(active, mask, moments) : active, parameters);
+      indexes(tensor -> tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE).stream()
+          .forEach(i -> parameters[i] = Math.max(parameters[i], 0x1p-126f));
       int next = round.getRound() + 1;
       if (run.newMaskAfter(round.getRound())) {
         MaskPublished published = maskByRound.remove(next);
@@ -308,30 +313,55 @@ final class Proof {
     assertThat(maskByRound.keySet()).containsExactly(run.firstRound());
   }
 
+  private float[] inLayoutOrder(float[] logged, Mask mask) {
+    BitSet precise = indexes(run::isPrecise);
+    int[] next = {0, precise.cardinality()};
+    float[] all = new float[run.layout().size()];
+    for (int i : activeIndexes(mask)) {
+      all[i] = logged[next[precise.get(i) ? 0 : 1]++];
+    }
+    return mask.gather(all);
+  }
+
+  private BitSet indexes(Predicate<ParameterTensor> which) {
+    BitSet found = new BitSet();
+    run.layout().tensors().stream().filter(which).forEach(t -> found.set(t.offset(), t.end()));
+    return found;
+  }
+
+  private double norm(float[] all, boolean isLearned) {
+    return Math.sqrt(
+        indexes(tensor -> tensor.role().learned() == isLearned).stream()
+            .mapToDouble(i -> all[i])
+            .reduce(0, (sum, v) -> sum + v * v));
+  }
+
   /** The rule for long sums. Changes the usual length. */
-  private boolean isTooLong(int round, float[] mean, float[] usual) {
+  private boolean isTooLong(int round, float[] mean, Mask mask, float[] model, float[] usual) {
     LocalTraining training = run.definition().getTraining();
     boolean trustsFirst = training.getLongSums() == LongSums.SKIP_LATER;
+    boolean own = run.allowsOwnLoops();
+    float[] delta = new float[model.length];
+    mask.scatterAdd(mean, delta);
     double p = training.getLearningRate() * training.getLocalSteps();
-    double length =
-        Math.sqrt(
-            IntStream.range(0, mean.length)
-                .mapToDouble(i -> mean[i])
-                .reduce(0, (sum, v) -> sum + v * v));
-    double e = usual[0] > 0 ? Math.max(usual[0], 0.1 * p) : trustsFirst ? length : p;
-    double next = length > 5 * e ? 2 * e : Math.max(length, 0.8 * usual[0]);
-    usual[0] = (float) (!run.newMaskAfter(round) ? next : trustsFirst ? 0 : Math.max(next, p));
-    return length > 5 * e;
+    double length = norm(delta, true);
+    double f = own ? norm(model, true) / 5 : 0.1 * p;
+    double e = usual[0] > 0 ? Math.max(usual[0], own && round == 1 ? norm(model, true) : f) : p;
+    boolean isTrusted = trustsFirst && usual[0] == 0;
+    boolean skips =
+        !isTrusted
+            && (length > 5 * e || norm(delta, false) * f > 50 * (norm(model, false) + 1) * e);
+    double next = skips ? 2 * e : Math.max(length, 0.8 * usual[0]);
+    usual[0] =
+        (float) (own || !run.newMaskAfter(round) ? next : trustsFirst ? 0 : Math.max(next, p));
+    return skips;
   }
 
   /** The server optimiser, one parameter after the other. Changes the moments. */
   private float[] step(float[] mean, Mask mask, float[][] moments) {
     double rate = run.definition().getTraining().getServerLearningRate();
     float[] step = new float[mean.length];
-    BitSet statistics = new BitSet();
-    run.layout().tensors().stream()
-        .filter(tensor -> !tensor.role().learned())
-        .forEach(tensor -> statistics.set(tensor.offset(), tensor.end()));
+    BitSet statistics = indexes(tensor -> !tensor.role().learned());
     int shardValues = run.definition().getShardValues();
     boolean isVoid = false;
     int next = 0;

@@ -302,7 +302,7 @@ class RewrittenPastTest {
     }
 
     shard.setTotalWeight(weights.values().stream().mapToLong(Long::longValue).sum());
-    shard.setValues(sum.result(closed));
+    shard.setValues(sum.result(closed, shard.getShard()));
     shard.setDigest(ContentDigest.of(shard));
     return shard;
   }

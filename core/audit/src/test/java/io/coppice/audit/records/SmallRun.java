@@ -136,7 +136,8 @@ public final class SmallRun {
             ByteBuffer.allocate(0),
             List.of(),
             null,
-            null);
+            null,
+            0);
     closed.setDigest(ContentDigest.of(run.id(), closed));
     log.add(Topic.ROUNDS, 0, run.id(), new LedgerEntry(run.id(), closed));
   }

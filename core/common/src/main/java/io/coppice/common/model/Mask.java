@@ -156,6 +156,27 @@ public final class Mask {
     return Arrays.copyOf(layers.get(layer).toByteArray(), bytes);
   }
 
+  /** The place of a tensor's active parameters in a {@linkplain #gather gathered} vector. */
+  public record Span(ParameterTensor tensor, int from, int length) {
+    /** The index after the last value. */
+    public int to() {
+      return from + length;
+    }
+  }
+
+  /** The span of each tensor, in layout order. */
+  public List<Span> spans() {
+    List<Span> spans = new ArrayList<>();
+    int layer = 0;
+    int from = 0;
+    for (ParameterTensor tensor : layout.tensors()) {
+      int length = tensor.prunable() ? kept(layer++) : tensor.size();
+      spans.add(new Span(tensor, from, length));
+      from += length;
+    }
+    return spans;
+  }
+
   /** Indexes of the active parameters, in layout order. */
   public int[] activeIndexes() {
     int[] indexes = new int[activeParameters()];

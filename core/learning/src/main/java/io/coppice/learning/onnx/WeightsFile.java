@@ -10,15 +10,24 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /**
  * Weights without a network: the arrays of {@code numpy.savez}, with the names that PyTorch gives
  * them. Coppice can sum and prune them, but not train them.
  *
  * @param parameters in layout order, which is the order of the file
+ * @param frozen the hexadecimal digests of the tensors that are neither trained nor sent, by name
  */
 @SuppressWarnings("ArrayRecordComponent") // the vector of a model: handed over, never compared
-public record WeightsFile(ParameterLayout layout, float[] parameters) {
+public record WeightsFile(
+    ParameterLayout layout, float[] parameters, SortedMap<String, String> frozen) {
+  /**
+   * {@code coppice.save} stores the bytes of each digest as an array whose name begins with this.
+   */
+  private static final String FROZEN = "frozen:";
 
   private static final String ENDING = ".npz";
 
@@ -42,11 +51,18 @@ public record WeightsFile(ParameterLayout layout, float[] parameters) {
   public static WeightsFile read(Path file) {
     NumpyArrays arrays = NumpyArrays.in(file);
     ParameterLayout.Builder builder = ParameterLayout.builder();
+    List<String> names = new ArrayList<>();
     List<double[]> values = new ArrayList<>();
+    SortedMap<String, String> frozen = new TreeMap<>();
     for (String name : arrays.names()) {
       NumpyArray array = arrays.read(name);
-      add(builder, name, array.shape());
-      values.add(array.numbers());
+      if (name.startsWith(FROZEN)) {
+        frozen.put(name.substring(FROZEN.length()), hex(array.numbers()));
+      } else {
+        add(builder, name, array.shape());
+        names.add(name);
+        values.add(array.numbers());
+      }
     }
     ParameterLayout layout = builder.build();
     float[] parameters = new float[layout.size()];
@@ -55,12 +71,18 @@ public record WeightsFile(ParameterLayout layout, float[] parameters) {
       for (double value : values.get(i)) {
         if (!Float.isFinite((float) value)) {
           throw new DataFormatException(
-              "%s: %s has a weight that is %s.", file, arrays.names().get(i), value);
+              "%s: %s has a weight that is %s.", file, names.get(i), value);
         }
         parameters[next++] = (float) value;
       }
     }
-    return new WeightsFile(layout, parameters);
+    return new WeightsFile(layout, parameters, frozen);
+  }
+
+  private static String hex(double[] bytes) {
+    return Arrays.stream(bytes)
+        .mapToObj(b -> "%02x".formatted((int) b))
+        .collect(Collectors.joining());
   }
 
   /**

@@ -225,7 +225,11 @@ class GaussianAccountantTest {
     if (from != null) {
       named.setModel(
           new ModelDefinition(
-              List.of(), null, new EarlierRound(from, 0, ByteBuffer.allocate(32)), true));
+              List.of(),
+              null,
+              new EarlierRound(from, 0, ByteBuffer.allocate(32)),
+              true,
+              List.of()));
     }
     return TestRecords.withLayout(named.build(), run.layout());
   }

@@ -7,7 +7,6 @@ import static io.coppice.schemas.TensorEncoding.INT32;
 import static io.coppice.schemas.TensorEncoding.INT64;
 import static io.coppice.schemas.TensorEncoding.UFLOAT8;
 
-import io.coppice.common.model.ParameterLayout;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.schemas.EarlierRound;
@@ -101,6 +100,7 @@ public final class DefinitionRules {
         updates.getLastLengths().size() <= definition.getRounds()
             && updates.getLastLengths().stream()
                 .allMatch(length -> length >= 1 && length <= RunDefinition.MAX_PARAMETERS)
+            && (updates.getLastLengths().isEmpty() || run.preciseValues() == 0)
             && updates.getValidationValues() >= 0
             && updates.getValidationValues() <= RunDefinition.MAX_PARAMETERS
             && run.maxWeight(0) >= 1
@@ -127,7 +127,7 @@ public final class DefinitionRules {
         "training.clip",
         "training.clip needs an open run that averages updates with equal weights; leave it out.");
     int bits = definition.getEncoding().getBits();
-    againstBits(definition, run.layout())
+    againstBits(definition)
         .map(reason -> "encoding.bits is " + bits + "; it must be 0 " + reason + ".")
         .ifPresent(text -> problems.expect(bits == 0, "encoding.bits", "%s", text));
   }
@@ -191,13 +191,10 @@ public final class DefinitionRules {
    * Why {@code encoding.bits} must be 0, as words that follow "it must be 0". Empty if the run can
    * be quantised.
    */
-  public static Optional<String> againstBits(TrainingRun run, ParameterLayout layout) {
+  public static Optional<String> againstBits(TrainingRun run) {
     Encodings encoding = run.getEncoding();
     if (RunDefinition.hasDifferentialPrivacy(run) || RunDefinition.hasExactSums(run)) {
       return Optional.of("with privacy.epsilon or exact sums");
-    }
-    if (layout.tensors().stream().anyMatch(tensor -> !tensor.role().learned())) {
-      return Optional.of("with batch norm, because rounding could make a variance negative");
     }
     boolean isUsual =
         encoding.getDelta() != FLOAT32

@@ -21,6 +21,7 @@ import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /**
  * Rules for admitting an update. The submission must fit the run, the mask and the agent's
@@ -187,7 +188,7 @@ public final class Admission {
       boolean delta = i < shape.deltaShards();
       ShardKind kind = delta ? ShardKind.DELTA : ShardKind.IMPORTANCE;
       int index = delta ? i : i - shape.deltaShards();
-      int values = shape.shards().length(shape.values(kind), index);
+      int values = shape.shards(kind).length(shape.values(kind), index);
       ShardDigest shard = shards.get(i);
       if (shard.getKind() != kind || shard.getShard() != index || shard.getValueCount() != values) {
         return fault(
@@ -234,7 +235,7 @@ public final class Admission {
     if (check.getFault() != null) {
       return Optional.of(new Fault(check.getFault(), check.getDetail()));
     }
-    if (check.getExact() != run.hasExactSums() || check.getInt16Shards() != int16Shards(check)) {
+    if (check.getExact() != run.hasExactSums()) {
       return fault(
           RejectReason.MALFORMED, "The values must be in %s.", run.encoding(ShardKind.DELTA));
     }
@@ -244,6 +245,12 @@ public final class Admission {
           "The values are %s, but the run is %s.",
           check.getBlinded() ? "blinded" : "not blinded",
           run.isPrivate() ? "private" : "open");
+    }
+    List<TensorEncoding> due =
+        check.getShards().stream().map(s -> run.encoding(s.getKind(), s.getShard())).toList();
+    if (run.isPrivate() && !check.getEncodings().equals(due)) { // other widths cannot be added
+      String names = due.stream().distinct().map(Enum::name).collect(Collectors.joining(", then "));
+      return fault(RejectReason.MALFORMED, "The values must be in %s.", names);
     }
     if (check.getMaskVersion() != submission.getMaskVersion()) {
       return fault(
@@ -280,16 +287,6 @@ public final class Admission {
           check.getPartition());
     }
     return Optional.empty();
-  }
-
-  /**
-   * How many of the checked shards must be in 16 bits. Shards of different bit widths cannot be
-   * added.
-   */
-  private long int16Shards(UpdateChecked check) {
-    return check.getShards().stream()
-        .filter(shard -> run.encoding(shard.getKind()) == TensorEncoding.INT16)
-        .count();
   }
 
   /** Number of partitions that must report on an update. */

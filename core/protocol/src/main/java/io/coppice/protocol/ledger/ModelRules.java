@@ -87,10 +87,10 @@ public final class ModelRules {
           shard.getMaskVersion());
     }
     int index = shard.getShard();
-    if (shard.getShards() != run.shards().count(values)
+    if (shard.getShards() != run.shards(shard.getKind()).count(values)
         || index < 0
         || index >= shard.getShards()
-        || shard.getValueCount() != run.shards().length(values, index)) {
+        || shard.getValueCount() != run.shards(shard.getKind()).length(values, index)) {
       return inField(
           "valueCount",
           WRONG_SHAPE,

@@ -660,7 +660,13 @@ public final class RunState {
         "encoding",
         "The run's encoding is %s.",
         run.aggregateEncoding(ShardKind.DELTA));
-    int most = run.shards().count(run.mostValues());
+    int precise = run.shards(ShardKind.DELTA).leading();
+    expect(
+        closed.getPreciseShards() == precise,
+        "preciseShards",
+        "The run has %d precise shards.",
+        precise);
+    int most = run.mostShards();
     expect(
         closed.getDeltaShards() >= 1
             && closed.getDeltaShards() <= most
@@ -1095,7 +1101,8 @@ public final class RunState {
             deltasDigest,
             factors(contributors),
             dropped,
-            null);
+            null,
+            shape.shards().leading());
     closed.setSummary(summary(closed));
     closed.setDigest(ShortLedger.digest(run.id(), closed));
     return closed;

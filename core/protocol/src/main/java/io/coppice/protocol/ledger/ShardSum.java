@@ -38,11 +38,11 @@ public sealed interface ShardSum {
    * The aggregate in the round's encoding: the mean for deltas, and the sum for uploads and exact
    * sums.
    */
-  ByteBuffer result(RoundClosed closed);
+  ByteBuffer result(RoundClosed closed, int shard);
 
-  private static ByteBuffer encoded(RoundClosed closed, ShardKind kind, float[] values) {
+  private static ByteBuffer encoded(RoundClosed closed, ShardKind kind, int shard, float[] values) {
     return LogTensors.encode(
-        LogTensors.aggregateEncoding(closed.getEncoding(), kind),
+        LogTensors.aggregateEncoding(closed, kind, shard),
         closed.getRound(),
         values,
         0,
@@ -63,10 +63,11 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public ByteBuffer result(RoundClosed closed) {
+    public ByteBuffer result(RoundClosed closed, int shard) {
       return encoded(
           closed,
           kind,
+          shard,
           sum.dividedBy(kind == ShardKind.DELTA ? ModelRules.totalWeight(closed) : 1));
     }
   }
@@ -80,20 +81,21 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public ByteBuffer result(RoundClosed closed) {
+    public ByteBuffer result(RoundClosed closed, int shard) {
       return encoded(
           closed,
           kind,
+          shard,
           isVoid(closed) || closed.getDropped() != null
               ? new float[sum.size()]
               : sum.times(
-                  FixedPoint.of(closed, kind, sum.bytesPerValue()).unit(),
+                  FixedPoint.of(closed, sum.bytesPerValue()).unit(),
                   kind == ShardKind.DELTA ? closed.getContributors().size() : 1));
     }
 
     @Override
     public boolean isVoid(RoundClosed closed) {
-      return !sum.isWithin(FixedPoint.of(closed, kind, sum.bytesPerValue()).limit());
+      return !sum.isWithin(FixedPoint.of(closed, sum.bytesPerValue()).limit());
     }
   }
 
@@ -109,7 +111,7 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public ByteBuffer result(RoundClosed closed) {
+    public ByteBuffer result(RoundClosed closed, int shard) {
       return sum.toBytes();
     }
   }

@@ -21,7 +21,8 @@ public final class ShardValues {
   public static boolean isBlinded(TensorEncoding encoding) {
     return encoding == TensorEncoding.INT16
         || encoding == TensorEncoding.INT32
-        || encoding == TensorEncoding.INT64;
+        || encoding == TensorEncoding.INT64
+        || encoding == TensorEncoding.FIXED64;
   }
 
   /**

@@ -66,7 +66,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
       throw misplaced(entry, "an aggregate of kind " + shard.getKind());
     }
     isInPartition(entry, shard.getShard());
-    int shards = run.shards().count(delta ? run.mostValues() : run.uploadValues(shard.getRound()));
+    int shards = delta ? run.mostShards() : run.shards().count(run.uploadValues(shard.getRound()));
     if (shard.getShard() < 0
         || shard.getShard() >= shard.getShards()
         || (delta ? shard.getShards() > shards : shard.getShards() != shards)
@@ -76,7 +76,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
           "The run has no round %d with a shard %d of %d.",
           shard.getRound(), shard.getShard(), shard.getShards());
     }
-    TensorEncoding encoding = run.aggregateEncoding(shard.getKind());
+    TensorEncoding encoding = run.aggregateEncoding(shard.getKind(), shard.getShard());
     int count = shard.getValueCount();
     if (shard.getEncoding() != encoding
         || count < 1

@@ -74,14 +74,14 @@ public record UpdateRecords(
       List<UpdateShard> into) {
     int values = shape.values(kind);
 
-    for (int s = 0; s < shape.shards().count(values); s++) {
-      int count = shape.shards().length(values, s);
+    for (int s = 0; s < shape.shards(kind).count(values); s++) {
+      int count = shape.shards(kind).length(values, s);
       UpdateShard shard = new UpdateShard();
       shard.setKind(kind);
       shard.setShard(s);
-      shard.setEncoding(run.encoding(kind));
+      shard.setEncoding(run.encoding(kind, s));
       shard.setValueCount(count);
-      shard.setValues(encoder.encode(kind, s, shape.shards().from(s), count));
+      shard.setValues(encoder.encode(kind, s, shape.shards(kind).from(s), count));
       into.add(shard);
     }
   }

@@ -77,12 +77,13 @@ public final class Blinder {
     return blind(
         kind,
         shard,
-        FixedPoint.of(run, round, kind).encode(run, values, from, count, roundingSeed + shard));
+        FixedPoint.of(run, round, kind, shard)
+            .encode(run, values, from, count, roundingSeed + shard));
   }
 
   /** Blinds a shard of whole numbers, which are in the run's encoding. */
   public ByteBuffer blind(ShardKind kind, int shard, ByteBuffer numbers) {
-    int bytesPerValue = FixedPoint.of(run, round, kind).bytesPerValue();
+    int bytesPerValue = FixedPoint.of(run, round, kind, shard).bytesPerValue();
     IntegerSum sum =
         new IntegerSum(numbers.remaining() / bytesPerValue, bytesPerValue).add(numbers);
     try {

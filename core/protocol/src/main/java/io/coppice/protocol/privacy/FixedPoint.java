@@ -7,7 +7,6 @@ import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
 import java.util.function.IntConsumer;
-import java.util.stream.IntStream;
 
 /**
  * Converts the values of a private run to whole numbers. Pads cancel exactly only in modular
@@ -18,8 +17,8 @@ import java.util.stream.IntStream;
  */
 public record FixedPoint(double unit, int bytesPerValue) {
 
-  /** The unit of uploads. They span many orders of magnitude, so they get 64 bits. */
-  private static final double UPLOAD_UNIT = 0x1p-32;
+  /** The conversion for uploads and precise tensors, which span many orders of magnitude. */
+  public static final FixedPoint PRECISE = new FixedPoint(0x1p-32, Long.BYTES);
 
   /**
    * With differential privacy, the unit leaves room for at least this many agents. Each agent's
@@ -30,7 +29,12 @@ public record FixedPoint(double unit, int bytesPerValue) {
   /** The conversion for exact sums, whose values are whole numbers already. */
   public static final FixedPoint EXACT = new FixedPoint(1, Long.BYTES);
 
-  /** The conversion for a round of a run. */
+  /** The conversion for one shard of an update. */
+  public static FixedPoint of(RunDefinition run, int round, ShardKind kind, int shard) {
+    return shard < run.shards(kind).leading() ? PRECISE : of(run, round, kind);
+  }
+
+  /** The conversion for a round of a run, except for its precise tensors. */
   public static FixedPoint of(RunDefinition run, int round, ShardKind kind) {
     if (run.hasExactSums()) {
       return EXACT;
@@ -39,13 +43,13 @@ public record FixedPoint(double unit, int bytesPerValue) {
       case INT16 ->
           new FixedPoint(unitFor(range(run, round) * agents(run), Short.BYTES), Short.BYTES);
       case INT32 -> new FixedPoint(deltaUnit(run), Integer.BYTES);
-      default -> new FixedPoint(UPLOAD_UNIT, Long.BYTES);
+      default -> PRECISE;
     };
   }
 
   /** The conversion for a sum of a closed round. */
-  public static FixedPoint of(RoundClosed closed, ShardKind kind, int bytesPerValue) {
-    return new FixedPoint(kind == ShardKind.DELTA ? closed.getUnit() : UPLOAD_UNIT, bytesPerValue);
+  public static FixedPoint of(RoundClosed closed, int bytesPerValue) {
+    return bytesPerValue == Long.BYTES ? PRECISE : new FixedPoint(closed.getUnit(), bytesPerValue);
   }
 
   /**
@@ -62,11 +66,12 @@ public record FixedPoint(double unit, int bytesPerValue) {
 
   /**
    * The range of an agent's 16-bit values in a round. It decays with the learning rate, because
-   * rounding would otherwise drown the small updates of late rounds.
+   * rounding would otherwise drown the small updates of late rounds. Own loops ignore that rate, so
+   * their range stays.
    */
   private static double range(RunDefinition run, int round) {
     double range = run.definition().getPrivacy().getRange();
-    double decay = run.definition().getTraining().getLearningRateDecay();
+    double decay = run.allowsOwnLoops() ? 1 : run.definition().getTraining().getLearningRateDecay();
     // Unlike pow(), repeated multiplication gives the same bits in every language.
     for (int r = 0; r < round; r++) {
       range *= decay;
@@ -119,10 +124,9 @@ public record FixedPoint(double unit, int bytesPerValue) {
     return run.definition().getTrustedKeys().size();
   }
 
-  /** How many values of an update are beyond an agent's share of the limit. */
-  public long clipped(RunDefinition run, float[] values) {
-    double most = share(run) * unit;
-    return IntStream.range(0, values.length).filter(i -> Math.abs(values[i]) > most).count();
+  /** The largest magnitude that an agent can send without being clipped. */
+  public double largest(RunDefinition run) {
+    return share(run) * unit;
   }
 
   private long share(RunDefinition run) {

@@ -67,7 +67,7 @@ public final class Unblinder {
 
   /** Computes the keeper's part for a shard of {@code count} values. */
   public ByteBuffer part(ShardKind kind, int shard, int count) {
-    int bytesPerValue = FixedPoint.of(run, round, kind).bytesPerValue();
+    int bytesPerValue = FixedPoint.of(run, round, kind, shard).bytesPerValue();
     IntegerSum sum = new IntegerSum(count, bytesPerValue);
     try {
       for (PadSecret secret : secrets) {

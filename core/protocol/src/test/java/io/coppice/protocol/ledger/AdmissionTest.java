@@ -41,8 +41,8 @@ class AdmissionTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"8, 0, INT16", "8, 1, INT16", "0, 1, INT32"})
-  void numbersOfAnotherWidthAreRejected(int bits, int int16Shards, String due) {
+  @CsvSource({"8, INT32, INT16", "8, INT16, INT16", "0, INT16, INT32", "0, FIXED64, INT32"})
+  void numbersOfAnotherWidthAreRejected(int bits, TensorEncoding first, String due) {
     TrainingRun run =
         Definitions.run("run")
             .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0))
@@ -54,7 +54,7 @@ class AdmissionTest {
     check.setBlinded(true);
     check.setShards(
         Collections.nCopies(2, new ShardDigest(ShardKind.DELTA, 0, 1, ByteBuffer.allocate(32))));
-    check.setInt16Shards(int16Shards);
+    check.setEncodings(List.of(first, TensorEncoding.INT32));
     Admission admission = new Admission(RunDefinition.stated(run, 0), new MaskPublished(), 0);
     assertThat(admission.disagreement(new UpdateSubmitted(), check, 1).map(Fault::detail))
         .contains("The values must be in " + due + ".");

@@ -92,11 +92,11 @@ class BlindingTest {
   }
 
   @Test
-  void sixteenBitsFollowTheLearningRateAndCountWhatTheyClip() {
+  void sixteenBitsFollowTheLearningRate() {
     quantise(16, 0.5);
-    float[] values = {0.01f, -0.02f, 3};
-    assertThat(FixedPoint.of(run, 0, ShardKind.DELTA).clipped(run, values)).isEqualTo(1);
-    assertThat(numbers(ShardKind.DELTA).clipped(run, values)).isEqualTo(2);
+
+    assertThat(FixedPoint.of(run, 0, ShardKind.DELTA).largest(run)).isBetween(1.6, 3.0);
+    assertThat(numbers(ShardKind.DELTA).largest(run)).isBetween(0.01, 0.02);
     assertThat(numbers(ShardKind.DELTA).unit()).isEqualTo(0x1p-18);
   }
 

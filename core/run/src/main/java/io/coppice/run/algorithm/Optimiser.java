@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.TrainingPlan;
@@ -65,6 +66,14 @@ final class Optimiser implements ServerStep {
     }
     float[] after = before.clone();
     mask.scatterAdd(mean.floats(), after);
+    for (ParameterTensor tensor : run.layout().tensors()) {
+      if (tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE) {
+        // The variance of a dead channel approaches 0, and the slightest rounding could cross it.
+        for (int i = tensor.offset(); i < tensor.end(); i++) {
+          after[i] = Math.max(after[i], Float.MIN_NORMAL);
+        }
+      }
+    }
     return after;
   }
 

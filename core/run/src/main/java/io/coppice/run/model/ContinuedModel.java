@@ -61,7 +61,10 @@ public final class ContinuedModel {
         ImportedNetwork.toLog(layout, parameters.apply(layout)).getTensors(),
         network.map(Architecture::onnx).orElse(null),
         from,
-        ImportedNetwork.isBuiltIn(earlier.definition()));
+        ImportedNetwork.isBuiltIn(earlier.definition()),
+        Optional.ofNullable(earlier.definition().getModel())
+            .map(ModelDefinition::getFrozen)
+            .orElse(List.of()));
   }
 
   /** Empty if Coppice has no layers for it. */

@@ -1,12 +1,14 @@
 package io.coppice.run.model;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -32,6 +34,12 @@ final class LengthLimit {
   /** Times the first length. Three jumps just below the limit exceed it. */
   private static final double SUSPICIOUS_GROWTH = 30;
 
+  /**
+   * Running statistics may change by this multiple of their norm, because variances grow with the
+   * square of the weights.
+   */
+  private static final double MAX_STATISTICS = 50;
+
   private final TrainingPlan run;
 
   /** Euclidean norm; 0 while it is unknown. */
@@ -48,33 +56,70 @@ final class LengthLimit {
     this.run = run;
   }
 
-  /** Takes the next aggregate, and returns whether the model must stay as it is. */
-  boolean skips(int round, Values aggregate) {
+  /**
+   * Takes the next aggregate, and returns whether the model must stay as it is.
+   *
+   * @param model all parameters before the round
+   */
+  boolean skips(int round, Values aggregate, Mask mask, float[] model) {
     if (!run.skipsLongSums()
         || RunDefinition.isInitialPruning(round)
         || round >= run.trainingRounds()) {
       return false;
     }
-    double squares = 0;
-    for (double value : aggregate.floats()) {
-      squares += value * value;
-    }
-    double length = Math.sqrt(squares);
+    Norms sum = Norms.of(aggregate.floats(), mask.spans());
+    Norms size =
+        Norms.of(
+            model,
+            run.layout().tensors().stream()
+                .map(t -> new Mask.Span(t, t.offset(), t.size()))
+                .toList());
     LocalTraining training = run.definition().getTraining();
     double path = training.getLearningRate() * training.getLocalSteps();
-    double first = training.getLongSums() == LongSums.SKIP ? path : length;
-    double expected = usual == 0 ? first : Math.max(usual, MIN_GRADIENT * path);
-    boolean skips = length > MAX * expected;
-    usual = (float) (skips ? 2 * expected : Math.max(length, FADING * usual));
-    if (!skips && length > 0) {
-      watchGrowth(round, Math.max(length, MIN_GRADIENT * path));
+    boolean isTrusted = training.getLongSums() == LongSums.SKIP_LATER && usual == 0;
+    // An own loop may warm up, or restart its schedule. So a sum may always be as long as the
+    // model.
+    // The second sum may be longer still, because a warm-up often starts at a rate near 0.
+    boolean isOwnLoop = run.allowsOwnLoops();
+    double least = isOwnLoop ? size.learned / MAX : MIN_GRADIENT * path;
+    double expected =
+        usual == 0 ? path : Math.max(usual, isOwnLoop && round == 1 ? size.learned : least);
+    // The second limit also grows with the expected length, so that it doubles after a skip.
+    boolean skips =
+        !isTrusted
+            && (sum.learned > MAX * expected
+                || sum.statistics * least > MAX_STATISTICS * (size.statistics + 1) * expected);
+    usual = (float) (skips ? 2 * expected : Math.max(sum.learned, FADING * usual));
+    if (!skips && sum.learned > 0) {
+      watchGrowth(round, Math.max(sum.learned, least));
     }
-    if (run.newMaskAfter(round)) {
-
+    if (run.newMaskAfter(round) && !isOwnLoop) {
       usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;
       reference = Math.max(reference, path); // pruning makes honest gradients large again
     }
     return skips;
+  }
+
+  /**
+   * The Euclidean norms of a vector's two parts. Large running statistics must not hide a bad
+   * update.
+   */
+  private record Norms(double learned, double statistics) {
+    static Norms of(float[] values, List<Mask.Span> spans) {
+      return new Norms(norm(values, spans, true), norm(values, spans, false));
+    }
+
+    private static double norm(float[] values, List<Mask.Span> spans, boolean isLearned) {
+      double squares = 0;
+      for (Mask.Span span : spans) {
+        if (span.tensor().role().learned() == isLearned) {
+          for (int i = span.from(); i < span.to(); i++) {
+            squares += (double) values[i] * values[i];
+          }
+        }
+      }
+      return Math.sqrt(squares);
+    }
   }
 
   private void watchGrowth(int round, double length) {

@@ -2,6 +2,7 @@ package io.coppice.run.model;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
+import io.coppice.protocol.DeltaOrder;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
@@ -288,10 +289,13 @@ public final class ModelFold {
     }
     Parts aggregate = deltas.remove(nextRound);
     deltasDigest = aggregate.digest();
-    Values values = run.hasExactSums() ? aggregate.sum() : new Values.Mean(aggregate.join());
+    Values values =
+        run.hasExactSums()
+            ? aggregate.sum()
+            : new Values.Mean(DeltaOrder.fromLog(run, mask, aggregate.join()));
     boolean decides = detail == FoldDetail.DECISIONS && run.decisions().contains(nextRound);
 
-    boolean skips = limit.skips(nextRound, values);
+    boolean skips = limit.skips(nextRound, values, mask, parameters);
     float[] delta = decides ? new float[parameters.length] : null;
     if (decides && round.getDropped() != null) {
       delta = mask.appliedTo(parameters); // without a sum, policies keep the largest weights
@@ -351,7 +355,7 @@ public final class ModelFold {
   private boolean isComplete(RoundClosed round) {
     UpdateShape shape = run.shape(round.getRound(), masks.get(maskVersion));
     Parts delta = deltas.get(round.getRound());
-    if (delta == null || !delta.isComplete(round, shape.deltaValues())) {
+    if (delta == null || !delta.isComplete(round, shape.deltaValues(), shape.deltaShards())) {
       return false;
     }
     if (detail != FoldDetail.DECISIONS) {
@@ -360,7 +364,9 @@ public final class ModelFold {
     Parts importance = importances.get(round.getRound());
     boolean uploaded =
         !round.getImportance()
-            || (importance != null && importance.isComplete(round, shape.importanceValues()));
+            || (importance != null
+                && importance.isComplete(
+                    round, shape.importanceValues(), shape.importanceShards()));
     return uploaded && (!needsSubmissions(nextRound) || admitted(round).allMatch(Objects::nonNull));
   }
 
@@ -414,11 +420,11 @@ public final class ModelFold {
      *
      * @param values length of the vector
      */
-    boolean isComplete(RoundClosed closed, int values) {
+    boolean isComplete(RoundClosed closed, int values, int shards) {
       if (blocks == null) {
         round = closed;
         length = values;
-        missing = run.shards().count(values);
+        missing = shards;
         blocks = new AggregateShard[missing];
         waiting.forEach(this::place);
         waiting = List.of();

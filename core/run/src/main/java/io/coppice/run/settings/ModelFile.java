@@ -11,6 +11,7 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.SettingType;
+import io.coppice.schemas.FrozenTensor;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
@@ -39,7 +40,12 @@ public final class ModelFile {
   private static ModelDefinition read(Path file) {
     if (WeightsFile.isOne(file)) {
       WeightsFile weights = WeightsFile.read(file);
-      return ImportedNetwork.toLog(weights.layout(), weights.parameters());
+      ModelDefinition model = ImportedNetwork.toLog(weights.layout(), weights.parameters());
+      model.setFrozen(
+          weights.frozen().entrySet().stream()
+              .map(digest -> new FrozenTensor(digest.getKey(), digest.getValue()))
+              .toList());
+      return model;
     }
     return toLog(OnnxNetwork.read(file));
   }

@@ -65,6 +65,12 @@ public final class Settings {
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
   private static final double DEFAULT_RANGE = 16;
 
+  /** Adam moves a weight by up to its rate per step, so this allows at least 400 steps at 0.01. */
+  private static final double OWN_LOOP_RANGE = 4;
+
+  /** Unnamed arrays have 32 bits, so their range can be wider at no cost. */
+  private static final double UNNAMED_RANGE = 64;
+
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
@@ -393,11 +399,9 @@ public final class Settings {
       addDependent(
           "privacy.range",
           ABOVE_ZERO,
-          "16 x training.learning-rate; 4 x with fedavg-table, 1000 x with privacy.epsilon",
-          "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate",
-          run ->
-              (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : DEFAULT_RANGE)
-                  * run.getTraining().getLearningRate());
+          "16 x training.learning-rate; 4 x with fedavg-table, 1000 x with privacy.epsilon. An .npz model without noise gets 4, or 64 if its arrays have no names",
+          "Largest change of a weight in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate, except for an .npz model",
+          Settings::range);
 
   public static final Setting<UpdateWeights> UPDATE_WEIGHTS =
       addFixed(
@@ -614,7 +618,7 @@ public final class Settings {
       addDependent(
           "encoding.bits",
           choice(Map.of("0", 0, "8", 8)),
-          "8; 0 with float32, privacy.epsilon, batch norm, or an .npz model",
+          "8; 0 with float32, privacy.epsilon, or an .npz model whose arrays have no names",
           "Quantises updates and aggregates to so many bits, private updates to 16; 0: off",
           _ -> 0);
 
@@ -722,9 +726,25 @@ public final class Settings {
         && run.getArchitecture().getNetwork().equals(Architecture.TINY);
   }
 
-  /** Whether a run's network is known, and allows {@link #BITS} other than 0. */
+  /**
+   * Whether a run allows {@link #BITS} other than 0, and its tensors are known to be a network's.
+   */
   public static boolean canQuantise(TrainingRun run) {
-    return has(run, network -> DefinitionRules.againstBits(run, network.layout()).isEmpty());
+    return !hasUnnamedArrays(run) && DefinitionRules.againstBits(run).isEmpty();
+  }
+
+  /** Whether the model is a plain list of arrays, which {@code numpy.savez} has numbered. */
+  private static boolean hasUnnamedArrays(TrainingRun run) {
+    return run.getModel() != null
+        && run.getModel().getTensors().stream().allMatch(t -> t.getLayer().matches("arr_\\d+"));
+  }
+
+  private static double range(TrainingRun run) {
+    if (RunDefinition.allowsOwnLoops(run)) {
+      return hasUnnamedArrays(run) ? UNNAMED_RANGE : OWN_LOOP_RANGE;
+    }
+    return (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : DEFAULT_RANGE)
+        * run.getTraining().getLearningRate();
   }
 
   /** The last steps are small, so that agents with different data agree. */

@@ -68,7 +68,8 @@ class RoundClockTest {
             ByteBuffer.allocate(0),
             List.of(),
             null,
-            null));
+            null,
+            0));
   }
 
   @Test

@@ -20,6 +20,7 @@ import java.io.OutputStream;
 import java.io.Reader;
 import java.io.StringWriter;
 import java.io.Writer;
+import java.nio.Buffer;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
@@ -42,7 +43,8 @@ public final class Pipe {
   static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
 
-  private static final int PROTOCOL = 1;
+  private static final int PROTOCOL = 2;
+  private static final int CHUNK_VALUES = 1 << 14;
 
   /** A message from the script: a JSON header, and any binary arrays. */
   public record Message(JsonNode fields, List<ByteBuffer> arrays) {
@@ -128,17 +130,18 @@ public final class Pipe {
     return new RawValue(record.toString());
   }
 
-  static byte[] bytes(float[] values) {
-    return Encoding.FLOAT32.encode(values, 0, values.length).array();
-  }
-
-  void send(ObjectNode fields, byte[]... arrays) {
+  /** Sends a message. Each array must wrap a whole {@code byte[]} or {@code float[]}. */
+  void send(ObjectNode fields, Buffer... arrays) {
     synchronized (out) {
       try {
         out.writeInt(1 + arrays.length);
         write(JSON.writeValueAsBytes(fields));
-        for (byte[] array : arrays) {
-          write(array);
+        for (Buffer array : arrays) {
+          if (array.array() instanceof float[] values) {
+            write(values);
+          } else {
+            write((byte[]) array.array());
+          }
         }
         out.flush();
       } catch (IOException e) {
@@ -152,7 +155,16 @@ public final class Pipe {
     out.write(part);
   }
 
-  synchronized Message call(ObjectNode fields, byte[]... arrays) {
+  /** Encodes in chunks, so that a large model is not copied as a whole. */
+  private void write(float[] values) throws IOException {
+    out.writeInt(values.length * Float.BYTES);
+    for (int from = 0; from < values.length; from += CHUNK_VALUES) {
+      int count = Math.min(CHUNK_VALUES, values.length - from);
+      out.write(Encoding.FLOAT32.encode(values, from, count).array());
+    }
+  }
+
+  synchronized Message call(ObjectNode fields, Buffer... arrays) {
     send(fields, arrays);
     return take(replies);
   }
@@ -171,7 +183,7 @@ public final class Pipe {
   }
 
   void sendWeights(String runId, float[] parameters) {
-    send(message("weights").put("run", runId), bytes(parameters));
+    send(message("weights").put("run", runId), FloatBuffer.wrap(parameters));
   }
 
   /** Ends a task, and waits until the script names another one or ends this process. */

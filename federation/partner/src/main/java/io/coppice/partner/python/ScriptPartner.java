@@ -46,7 +46,7 @@ public final class ScriptPartner {
    */
   public void takePart(Approver approver) throws InterruptedException {
     Optional<String> wanted = options.text("run");
-    ScriptTrainer trainer = new ScriptTrainer(pipe, out, () -> hashKey(home.key()), wanted);
+    ScriptTrainer trainer = new ScriptTrainer(pipe, out, () -> hashKey(home.key()), options);
     PartnerNode.Builder builder =
         PartnerNode.builder(invitation, home.directory())
             .trainer(trainer)

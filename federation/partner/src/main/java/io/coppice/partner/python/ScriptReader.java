@@ -172,7 +172,7 @@ public final class ScriptReader {
             () ->
                 UserError.badInput(
                     "%s is a bundle; give the directory of 'coppice host'.", directory));
-    ScriptTrainer script = new ScriptTrainer(pipe, out, () -> new byte[0], Optional.of(run.id()));
+    ScriptTrainer script = new ScriptTrainer(pipe, out, () -> new byte[0], task);
     RunModel last = new ScriptEvaluator(live, run, script).follow(out);
     out.println("Run " + run.id() + " is finished.");
     pipe.sendWeights(run.id(), last.mask().appliedTo(last.parameters()));

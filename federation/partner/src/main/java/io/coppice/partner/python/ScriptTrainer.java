@@ -18,7 +18,10 @@ import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
+import java.nio.Buffer;
+import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
 import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Map;
@@ -37,18 +40,29 @@ final class ScriptTrainer implements Trainer, Tester {
   private final Pipe pipe;
   private final PrintWriter out;
   private final Supplier<byte[]> hashKey;
-  private final Optional<String> wanted;
+  private final Pipe.Message options;
   private final Map<String, TrainingPlan> runs = new ConcurrentHashMap<>();
 
-  ScriptTrainer(Pipe pipe, PrintWriter out, Supplier<byte[]> hashKey, Optional<String> wanted) {
+  ScriptTrainer(Pipe pipe, PrintWriter out, Supplier<byte[]> hashKey, Pipe.Message options) {
     this.pipe = pipe;
     this.out = out;
     this.hashKey = hashKey;
-    this.wanted = wanted;
+    this.options = options;
+  }
+
+  @Override
+  public boolean hasOwnLoop() {
+    return options.fields().path("ownLoop").asBoolean();
+  }
+
+  @Override
+  public List<String> buffers() {
+    return List.of(Pipe.JSON.convertValue(options.fields().get("buffers"), String[].class));
   }
 
   @Override
   public void prepare(TrainingRun run) {
+    Optional<String> wanted = options.text("run");
     if (run.getPrivacy() == null && !wanted.map(run.getRunId()::equals).orElse(true)) {
       throw new RefusedException(
           AbsenceReason.PRIVACY,
@@ -84,7 +98,7 @@ final class ScriptTrainer implements Trainer, Tester {
 
   @Override
   public Optional<long[]> sampleHashes() {
-    return call(Pipe.message("hashes"), hashKey.get()).arrays().stream()
+    return call(Pipe.message("hashes"), ByteBuffer.wrap(hashKey.get())).arrays().stream()
         .findFirst()
         .map(
             sent -> {
@@ -118,13 +132,20 @@ final class ScriptTrainer implements Trainer, Tester {
         .put("needsGradients", round.needsGradients())
         .putPOJO("batches", round.batches())
         .putPOJO("classWeights", round.classWeights());
-    Pipe.Message reply = call(call, Pipe.bytes(round.parameters()), Pipe.bytes(round.mask()));
+    Pipe.Message reply =
+        call(
+            call,
+            FloatBuffer.wrap(round.parameters()),
+            ByteBuffer.wrap(round.pruned().toByteArray()));
     JsonNode loss = reply.fields().path("loss");
     out.printf(
         "%s: %s%.0f %% of the weights (%s)%n",
         title(round.runId(), round.number()),
         loss.isNumber() ? "loss " + Figures.decimals(loss.asDouble(), 4) + ", " : "",
-        100 * Mask.ofNonZero(runs.get(round.runId()).layout(), round.mask()).density(),
+        100
+            - 100.0
+                * round.pruned().cardinality()
+                / Math.max(1, runs.get(round.runId()).layout().prunableSize()),
         round.runId());
     return new Update(reply.floats(0), reply.floats(1), loss.asDouble());
   }
@@ -133,11 +154,14 @@ final class ScriptTrainer implements Trainer, Tester {
   public Optional<RoundEvaluated> test(
       String runId, int round, Mask mask, float[] parameters, String evaluator) {
     long start = System.nanoTime();
-    JsonNode reply = call(about("test", runId), Pipe.bytes(mask.appliedTo(parameters))).fields();
-    if (!reply.has("samples")) {
+    JsonNode reply =
+        call(about("test", runId), FloatBuffer.wrap(mask.appliedTo(parameters))).fields();
+    if (reply.has("text")) {
+      out.println(title(runId, round) + ": " + reply.path("text").asText());
+    }
+    if (reply.path("samples").asInt() < 1) {
       return Optional.empty();
     }
-    out.println(title(runId, round) + ": " + reply.path("text").asText());
     return Optional.of(
         RoundEvaluated.newBuilder()
             .setRound(round)
@@ -153,7 +177,7 @@ final class ScriptTrainer implements Trainer, Tester {
 
   @Override
   public Optional<ClassMetrics> testOwn(String runId, RunModel model) {
-    byte[] parameters = Pipe.bytes(model.mask().appliedTo(model.parameters()));
+    FloatBuffer parameters = FloatBuffer.wrap(model.mask().appliedTo(model.parameters()));
     return metrics(call(about("testOwn", runId), parameters).fields().path("answers"))
         .filter(ClassMetrics.class::isInstance)
         .map(ClassMetrics.class::cast);
@@ -189,7 +213,7 @@ final class ScriptTrainer implements Trainer, Tester {
     return Pipe.message(type).put("run", runId);
   }
 
-  private Pipe.Message call(ObjectNode fields, byte[]... arrays) {
+  private Pipe.Message call(ObjectNode fields, Buffer... arrays) {
     Pipe.Message reply = pipe.call(fields, arrays);
     if (reply.fields().has("changed")) {
       throw new ConcurrentModificationException("Your samples keep changing.");

@@ -1,6 +1,8 @@
 package io.coppice.partner.trainer;
 
 import io.coppice.schemas.TrainingRun;
+import java.util.Arrays;
+import java.util.BitSet;
 import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Optional;
@@ -27,6 +29,24 @@ public interface Trainer {
    *     refusal, so it must not depend on the values of samples
    */
   void prepare(TrainingRun run);
+
+  /**
+   * Whether {@link #train} chooses its own batches and optimiser. The owner must then agree to lose
+   * some protections, and the partner refuses runs with differential privacy. By default, it does
+   * not.
+   */
+  default boolean hasOwnLoop() {
+    return false;
+  }
+
+  /**
+   * The names of the tensors that are sent, but are neither trained weights nor statistics of batch
+   * normalisation. They could hold samples, so the owner is asked about them. By default, there are
+   * none.
+   */
+  default List<String> buffers() {
+    return List.of();
+  }
 
   /** The number of samples now; at least 1. */
   int sampleCount();
@@ -78,7 +98,7 @@ public interface Trainer {
    *
    * @param number the round's number, counted from 0
    * @param parameters the parameters to start from; pruned ones are zero
-   * @param mask 1 for each active parameter, 0 for each pruned one
+   * @param pruned the indices of the pruned parameters
    * @param batches the sample indices of each step, [steps][batch size]
    * @param classWeights each class's weight in the loss; empty if the loss is unweighted
    * @param needsGradients whether the update must have gradients
@@ -88,11 +108,19 @@ public interface Trainer {
       String runId,
       int number,
       float[] parameters,
-      float[] mask,
+      BitSet pruned,
       int[][] batches,
       double learningRate,
       List<Double> classWeights,
-      boolean needsGradients) {}
+      boolean needsGradients) {
+    /** Returns a new vector with 1 for each active parameter, and 0 for each pruned one. */
+    public float[] mask() {
+      float[] mask = new float[parameters.length];
+      Arrays.fill(mask, 1);
+      pruned.stream().forEach(i -> mask[i] = 0);
+      return mask;
+    }
+  }
 
   /**
    * The result of a round.

@@ -167,7 +167,7 @@ public final class TrainerResult {
     List<RunState> needing = open.stream().filter(this::needsPartner).toList();
     String sentence =
         needing.isEmpty()
-            ? "Run %s is not finished: start again when it is to continue."
+            ? "Run %s is not finished: start your script again if you want to resume it."
             : "Run %s still needs you, so you stay until it ends. Press Ctrl-C to leave now.";
     (needing.isEmpty() ? open : needing)
         .stream()

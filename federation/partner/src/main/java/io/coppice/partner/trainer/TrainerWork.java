@@ -2,17 +2,21 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.consent.Notifier;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.ClientUpdate;
+import io.coppice.run.RoundingCheck;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
-import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateWeights;
+import java.util.BitSet;
 import java.util.ConcurrentModificationException;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -41,6 +45,9 @@ final class TrainerWork {
    * the last upload. It is null if nothing has accumulated.
    */
   private float[] importance;
+
+  /** Whether the owner has been warned that rounding drowns the updates. */
+  private boolean hasDrowned;
 
   TrainerWork(
       TrainingPlan run, Trainer trainer, TrainerSamples samples, int sampleCount, Notifier say) {
@@ -77,11 +84,23 @@ final class TrainerWork {
         run.id(),
         number,
         model.mask().appliedTo(model.parameters()),
-        model.mask().factors(),
+        pruned(model.mask()),
         samples.batches(number),
         run.learningRate(number),
         run.classWeights(),
         run.accumulatesImportance() || run.uploadsIn(number));
+  }
+
+  private static BitSet pruned(Mask mask) {
+    BitSet pruned = new BitSet();
+    for (int layer = 0; layer < mask.layout().prunable().size(); layer++) {
+      ParameterTensor tensor = mask.layout().prunable().get(layer);
+      if (mask.kept(layer) < tensor.size()) {
+        pruned.set(tensor.offset(), tensor.end());
+        mask.bits(layer).stream().forEach(i -> pruned.clear(tensor.offset() + i));
+      }
+    }
+    return pruned;
   }
 
   private ClientUpdate trained(RunModel model) {
@@ -94,7 +113,7 @@ final class TrainerWork {
             .decayed(model.parameters(), model.mask(), run.weightDecay(round.number()))
             .activeDelta();
     if (run.isPrivate()) {
-      warnOfRange(round.number(), delta);
+      warnOfRange(round.number(), model.mask(), delta);
     }
     return new ClientUpdate(
         round.number(),
@@ -155,7 +174,7 @@ final class TrainerWork {
                 round.runId(),
                 round.number(),
                 round.parameters().clone(),
-                round.mask(),
+                round.pruned(),
                 new int[][] {sample},
                 1,
                 round.classWeights(),
@@ -173,9 +192,12 @@ final class TrainerWork {
 
   private float[] checked(float[] vector) {
     checkLength(vector.length);
-    checkArgument(
-        IntStream.range(0, vector.length).allMatch(i -> Float.isFinite(vector[i])),
-        "The training diverged. Look for missing values in your data. If there are none, a lower training.learning-rate may help.");
+    for (float value : vector) {
+      if (!Float.isFinite(value)) {
+        throw new IllegalArgumentException(
+            "The training diverged. Look for missing values in your data. If there are none, a lower learning rate may help.");
+      }
+    }
     return vector;
   }
 
@@ -191,22 +213,19 @@ final class TrainerWork {
    * Warns if an update is too small or too large for its fixed-point encoding. That can happen if a
    * trainer's own optimiser ignores the run's learning rate.
    */
-  private void warnOfRange(int round, float[] delta) {
-    FixedPoint numbers = FixedPoint.of(run, round, ShardKind.DELTA);
-    double largest =
-        IntStream.range(0, delta.length).mapToDouble(i -> Math.abs(delta[i])).max().orElse(0);
-    if (numbers.bytesPerValue() == Short.BYTES && largest > 0 && largest < numbers.unit()) {
-      say.info(
-          "Round %d: your changes are smaller than their rounding; ask the operator for a run with encoding.bits=0.",
-          round + 1);
+  private void warnOfRange(int round, Mask mask, float[] delta) {
+    RoundingCheck.clipping(run, round, mask, delta).ifPresent(say);
+    if (!hasDrowned) {
+      Optional<Diagnostic> warning = RoundingCheck.drowning(run, round, mask, delta);
+      warning.ifPresent(say);
+      hasDrowned = warning.isPresent();
     }
-    warnOfClipping(round, numbers.clipped(run, delta));
   }
 
   private void warnOfClipping(int round, long count) {
     if (count > 0) {
       say.info(
-          "Round %d: %d changes were larger than privacy.range, and were clipped.",
+          "Round %d: %d changes were larger than privacy.range, and were clipped. Ask the operator for a larger one.",
           round + 1, count);
     }
   }

@@ -54,6 +54,11 @@ public final class TrainerWorkload implements Workload {
 
   @Override
   public void checkNetwork(TrainingPlan run) {
+    if (trainer.hasOwnLoop() && run.hasDifferentialPrivacy()) {
+      throw unfit(
+          run,
+          "it has differential privacy, which must clip each sample's gradient. Your own loop cannot do that, so pass loss= instead of train=.");
+    }
     if (!run.algorithm().equals(Algorithm.byDefault(run.hasDifferentialPrivacy()))) {
       throw unfit(
           run,

@@ -9,6 +9,7 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -47,7 +48,16 @@ class Nd4jTrainerTest {
 
     Trainer.Update update =
         trainer(1, 10, 100)
-            .train(new Trainer.Round("own", 0, mask, mask, batches, 0.5, List.of(), true));
+            .train(
+                new Trainer.Round(
+                    "own",
+                    0,
+                    mask,
+                    BitSet.valueOf(new long[] {1 << 3}),
+                    batches,
+                    0.5,
+                    List.of(),
+                    true));
 
     assertThat(update.gradients()).containsExactly(211, 211, 20, 24, 28, 32);
     assertThat(update.delta()).containsExactly(-105.5f, -105.5f, -10, 0, -14, -16);

@@ -220,6 +220,20 @@ class TrainerWorkTest {
         .isInstanceOf(UserError.class);
   }
 
+  @Test
+  void anOwnLoopRefusesNoise() {
+    Trainer loop =
+        new Steady() {
+          @Override
+          public boolean hasOwnLoop() {
+            return true;
+          }
+        };
+    TrainerWorkload workload = new TrainerWorkload(loop, home(), _ -> {});
+    assertThatThrownBy(() -> workload.checkNetwork(TrainingPlan.of(noisyRun(), 0)))
+        .hasMessageContaining("pass loss=");
+  }
+
   private long[] used(int from, int to) {
     trainer.samples = range(from, to);
     trainer.seen.clear();

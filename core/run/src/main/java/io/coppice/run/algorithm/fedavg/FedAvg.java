@@ -39,7 +39,6 @@ public final class FedAvg extends NetworkAlgorithm {
     return List.of(Settings.BITS.otherwise(FedAvg::bits));
   }
 
-  /** Scripts with networks of their own may send values of any scale, so they get no rounding. */
   static int bits(TrainingRun run) {
     return Settings.canQuantise(run) ? 8 : 0;
   }
@@ -55,6 +54,12 @@ public final class FedAvg extends NetworkAlgorithm {
     LocalTraining training = run.definition().getTraining();
     long usual =
         training.getWeights() == UpdateWeights.SAMPLES ? Long.MAX_VALUE : run.samplesPerRound();
+    if (run.allowsOwnLoops()) {
+      // Such a loop may change a network by as much as its initial norm, which is about 1 per
+      // neuron.
+      long neurons = run.layout().prunable().stream().mapToLong(t -> t.shape().getFirst()).sum();
+      return new UpdateLimits(usual, Math.sqrt(1.0 + neurons), Double.POSITIVE_INFINITY, false);
+    }
     return new UpdateLimits(
         usual, MAX_GRADIENT * training.getLocalSteps(), Double.POSITIVE_INFINITY, true);
   }

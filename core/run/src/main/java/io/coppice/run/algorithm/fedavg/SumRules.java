@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Problems;
 import io.coppice.run.SettingType;
 import io.coppice.run.settings.DataSettings;
@@ -41,7 +42,7 @@ final class SumRules {
         optimiser == ServerOptimiser.PLAIN || Settings.beginsWithConvolution(run),
         Settings.SERVER_OPTIMISER,
         "training.server-optimiser is %s; in a private run it must be plain if the network's first"
-            + " layer is linear, or sums could show single samples.",
+            + " layer is linear or unknown, as in an .npz file. Otherwise sums could show single samples.",
         SettingType.word(optimiser));
     rules.expect(
         rate <= training.getBatchSize() / MIN_BATCH,
@@ -50,6 +51,15 @@ final class SumRules {
             + " training.learning-rate, or the sum could show single samples.",
         training.getBatchSize(),
         MIN_BATCH);
+    if (RunDefinition.allowsOwnLoops(run)) {
+      double widest = RunDefinition.coarsestUnit(run) * 0x1p30 / run.getTrustedKeys().size();
+      rules.expect(
+          run.getPrivacy().getRange() <= widest,
+          Settings.RANGE,
+          "privacy.range is %.3g; it must be at most %.3g, or rounding could leave only the values of unusual samples.",
+          run.getPrivacy().getRange(),
+          widest);
+    }
     List<Double> shares = run.getData() == null ? List.of() : run.getData().getShares();
     rules.expect(
         !training.getClassWeights()
